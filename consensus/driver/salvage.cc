@@ -245,8 +245,10 @@ Result<bool> Salvage::is_proven(Task& task, const ReplicaId& other, EntryId entr
   const auto proves = [&](EntryId later) {
     return entry.term == later.term && entry.index <= later.index;
   };
-  return proves(after_gap_) ||
-         std::ranges::any_of(TRY(committed_ends(task)), proves, &CommittedEnd::last);
+  if (proves(after_gap_)) return true;
+  if (std::ranges::none_of(TRY(committed_ends(task)), proves, &CommittedEnd::last)) return false;
+  witness_ = other.node;
+  return true;
 }
 
 // The result has the batch at `first`, or nothing. Those up to `end` are kept for the next calls.
@@ -306,6 +308,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
 
 Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogIndex end) {
   std::vector<Entry> all;
+  witness_.reset();
   for (ByteCount bytes = 0; first < end && bytes < 1_MiB && all.size() < kSalvagedEntriesMax;) {
     std::vector<Entry> entries = TRY(read_anywhere(task, first, end));
     // The first intact header from here on may prove another replica's entries.
@@ -320,6 +323,15 @@ Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogI
     }
   }
   return all;
+}
+
+// An election that leaves a replica out writes nothing into the log, so a hole can hide it.
+std::optional<std::string> Salvage::doubt_about_intact() const {
+  if (!witness_) return std::nullopt;
+  return fmt::format(
+      "only broker {} confirms them, so they are wrong if it has missed an earlier unclean "
+      "election",
+      witness_->value);
 }
 
 // Unknown terms count as that of the next entry. With a lower one, a follower's uncommitted entry

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "consensus/driver/driver.h"
@@ -37,6 +38,8 @@ class Salvage {
   /// The entries from `first` on that this or another replica can read, up to the first that none
   /// can, or up to `end`. Empty if a gap begins at `first`.
   Result<std::vector<Entry>> read_intact(Task& task, LogIndex first, LogIndex end);
+  /// Why the last result of read_intact() may be of another history; nothing if it cannot be.
+  std::optional<std::string> doubt_about_intact() const;
   /// The gap that begins at `first`.
   Result<LogGap> find_gap(Task& task, LogIndex first);
   /// The first entries of `gap` as another replica holds them, if they fit there. That replica does
@@ -101,6 +104,7 @@ class Salvage {
   std::map<ReplicaId, std::vector<Entry>> copies_;
   Offset forgotten_below_;
   EntryId after_gap_;  ///< The first entry with an intact header that find_whole_gap() last met.
+  std::optional<BrokerId> witness_;  ///< Only its commit point has proven an entry.
   /// The result of committed_ends(), by the end of the hole.
   std::map<LogIndex, std::vector<CommittedEnd>> committed_ends_;
 };

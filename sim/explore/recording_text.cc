@@ -171,7 +171,8 @@ std::string recording_as_json(const Recording& recording,
 }
 
 RunResult run_and_write_notes(const Trial& trial,
-                              const std::function<void(std::string_view)>& write) {
+                              const std::function<void(std::string_view)>& write,
+                              bool ends_when_overdue) {
   Recording recording;
   size_t machines = 0;
   recording.flush = [&] {
@@ -180,7 +181,7 @@ RunResult run_and_write_notes(const Trial& trial,
     for (; !recording.notes.empty(); recording.notes.pop_front())
       write(note_line(recording.notes.front()));
   };
-  RunResult result = trial.run({.recording = &recording});
+  RunResult result = trial.run({.recording = &recording, .ends_when_overdue = ends_when_overdue});
   recording.flush();
   if (result.violation) write(violation_line(*result.violation));
   for (const std::string& wait : result.waits) write(FieldWriter("wait").text(wait).finish());

@@ -39,7 +39,8 @@ std::string explanation_as_json(std::span<const ExplanationLine> explanation);
 /// CHECK fails. The violation and the waits follow. A process that dies otherwise loses its last
 /// note.
 RunResult run_and_write_notes(const Trial& trial,
-                              const std::function<void(std::string_view)>& write);
+                              const std::function<void(std::string_view)>& write,
+                              bool ends_when_overdue = false);
 
 /// What run_and_write_notes() wrote.
 class RecordedRun {

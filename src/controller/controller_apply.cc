@@ -61,18 +61,34 @@ struct SalvagedImage {
   EntryId last;
 };
 
+bool deletes_topic(const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kCommand) return false;
+  const Result<std::vector<MetadataRecord>> records = decode_records(entry.payload);
+  return records && std::ranges::any_of(*records, [](const MetadataRecord& record) {
+           return std::holds_alternative<DeleteTopic>(record);
+         });
+}
+
 // Entries without proof may be of two histories, so the result ends before one that does not fit.
-Result<SalvagedImage> extend_snapshot(Task& task, Salvage& salvage, const OlderSnapshot& older) {
+// It also ends before a deletion that no later entry proves, which may have been a deposed leader's
+// failed request. An entry is proven if it has the term of the committed `prefix`, or follows it.
+Result<SalvagedImage> extend_snapshot(Task& task, Salvage& salvage, const OlderSnapshot& older,
+                                      EntryId prefix) {
   Result<StateSnapshot> start = decode_snapshot(older.state);
   if (!start)
     return fail(start.error(), fmt::format("cannot read broker {}'s snapshot", older.node.value));
   ClusterImage trial = start->image;
+  std::vector<Entry> held_back;
   for (SalvagedImage out{std::move(start->image), older.last};;) {
-    const std::vector<Entry> entries = TRY(salvage.read_after(task, out.last));
+    const std::vector<Entry> entries =
+        TRY(salvage.read_after(task, held_back.empty() ? out.last : held_back.back().meta.id()));
     for (const Entry& entry : entries) {
       const Result<> fits = replay_entry(trial, entry);
       if (!fits && fits.error().code == Errc::kRefused) return out;
-      TRY(replay_entry(out.image, entry));
+      held_back.push_back(entry);
+      const bool is_proven = entry.meta.term == prefix.term || entry.meta.index > prefix.index;
+      if (!is_proven && deletes_topic(held_back.front())) continue;
+      for (const Entry& taken : std::exchange(held_back, {})) TRY(replay_entry(out.image, taken));
       out.last = entry.meta.id();
     }
     if (entries.empty()) return out;
@@ -443,11 +459,14 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   SalvagedImage salvaged{image, kept};
   if (image_missing) {
     const std::optional<OlderSnapshot> older = TRY(salvage.check_no_snapshot(task));
-    if (older) salvaged = TRY(extend_snapshot(task, salvage, *older));
+    if (older) salvaged = TRY(extend_snapshot(task, salvage, *older, log.prefix()));
   } else {
     const auto [first, end] = log.holes().front();
     const std::vector<Entry> intact = TRY(salvage.read_intact(task, first, end));
     if (!intact.empty()) {
+      if (const std::optional<std::string> doubt = salvage.doubt_about_intact())
+        runtime.log().warn("controller", "unclean election: entries {} to {} are kept, but {}",
+                           first.value, intact.back().meta.index.value, *doubt);
       TRY(salvage.fill(task, intact));
       return std::string();
     }

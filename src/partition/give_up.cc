@@ -273,6 +273,10 @@ Result<> GivingUp::fill_first_hole() {
         fmt::format("from offset {} on, some records survive only as a compacted copy, so a key "
                     "may return to an earlier value",
                     thinned->meta.base_offset.value));
+  if (const auto doubt = salvage_.doubt_about_intact(); doubt && !intact.empty())
+    report(fmt::format("entries {} to {}, which begin at offset {}, are kept, but {}", first.value,
+                       intact.back().meta.index.value, intact.front().meta.base_offset.value,
+                       *doubt));
   if (!intact.empty()) return salvage_.fill(task_, intact);
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());

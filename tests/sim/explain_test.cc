@@ -81,7 +81,7 @@ TEST(Explain, AStepThatNoPassingRunTakesIsShownAndMarked) {
     const std::string kind(static_cast<size_t>(i), 'x');
     run.add(i, 0, "log." + kind, fmt::format("takes step {}", i), log);
   }
-  Violation violation("I-X1", "the log is wrong");
+  Violation violation("wrong-log", "the log is wrong");
   violation.subjects = log;
   ASSERT_THAT(run.explained(violation), Not(HasSubstr("takes step 3\n")));
 

@@ -26,11 +26,15 @@ TEST(TierSeeds, ALostLineStaysUntilItIsPurged) {
   EXPECT_EQ(verdict_of_tier_steps("fault 1 tier what=lose_log at=5s\nexpect lines purged>0\n"), "");
 }
 
+// In a third of the runs the topic has dropped no record yet, so its copy borrows nothing.
 TEST(TierSeeds, APartitionThatIsLostWhileItBorrowsCanBeRestored) {
-  EXPECT_EQ(verdict_of_tier_steps("fault 1 tier what=lose_log at=3s amount=2\n"
-                                  "fault 2 hold at=3s for=5s when=tier.read_borrowed\n"
-                                  "expect lost borrowers restored>0\nexpect lines purged>0\n"),
-            "");
+  std::string verdict = "unreached";
+  for (int seed = 0; seed < 12 && verdict.starts_with("unreached"); ++seed)
+    verdict = verdict_of_tier_steps("seed " + std::to_string(seed) +
+                                    "\nfault 1 tier what=lose_log at=3s amount=2\n"
+                                    "fault 2 hold at=3s for=5s when=tier.read_borrowed\n"
+                                    "expect lost borrowers restored>0\nexpect lines purged>0\n");
+  EXPECT_EQ(verdict, "");
 }
 
 TEST(TierSeeds, AFileGivesTheSameRunAsItsSeed) {

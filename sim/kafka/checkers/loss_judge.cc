@@ -184,6 +184,7 @@ void LossJudge::note_topics(uint32_t broker, bool is_snapshot) {
 
 void LossJudge::drop_topics(LogIndex from) {
   owes_pause_ = true;
+  if (on_metadata_cut) on_metadata_cut(from - 1);
   topics_noted_ = std::min(topics_noted_, from - 1);
   for (auto& [id, topic] : topics_)
     if (topic.created >= from && !std::exchange(topic.is_dropped, true) && listener != nullptr)

@@ -41,6 +41,8 @@ class LossJudge {
   /// Returns the entries that each group has committed, and its members at the last of them.
   std::function<std::map<PartitionKey, Committed>()> committed;
   LossListener* listener = nullptr;
+  /// The metadata goes on without its entries after this one.
+  std::function<void(LogIndex)> on_metadata_cut;
 
   /// Begins to judge. It passes on the cluster's on_start and on_metadata, so call it after others
   /// have set those.

@@ -505,6 +505,11 @@ bool LossDrillRun::change_metadata(std::vector<LogIndex>& changes) {
 void LossDrillRun::leave_uncommitted_changes(uint32_t leader) {
   world_.isolate(cluster_.broker(leader));
   BrokerContext& broker = cluster_.node(leader)->context();
+  if (draws_.hits(1, 2, "an uncommitted deletion"))
+    broker.run("drill/change", [&broker](Task& task) {
+      (void)broker.controller().submit(task, DeleteTopicsCommand{{{kName, {}}}},
+                                       broker.runtime().now() + 1_s);
+    });
   for (int64_t left = draws_.draw_between(0, 8, "uncommitted changes"); left > 0; --left)
     broker.run("drill/change", [&broker, left](Task& task) {
       AlterConfigsCommand command;
@@ -561,6 +566,9 @@ void LossDrillRun::older_metadata() {
          "a change of the metadata is given up, although the nodes held all entries up to it");
   expect(kept < changes.size() || *reach >= changes.back(), "G1a",
          "uncommitted entries of the metadata fill a gap");
+  if (!expect(image.find_topic(kName) != nullptr, "early-delete",
+              "a deletion that was never committed takes effect"))
+    return;
   expect(kept == changes.size() || withholds_deletion(image), "early-delete",
          "metadata that has lost entries permits deletions");
   if (!await_start()) return;

@@ -100,7 +100,9 @@ MirrorJudge::Verdict MirrorJudge::check_change_of_branch(const PartitionKey& key
                                                          const Appended& batch) {
   const Branch& log = history_.log(key);
   const auto next = log.items.lower_bound(batch.from);
-  if (source.number <= log.source_branch || next == log.items.begin()) return std::nullopt;
+  if (source.number <= log.source_branch) return std::nullopt;
+  if (next == log.items.begin())
+    return check_copied(key, source, {source.fork, batch.from, kNoOffset, {}});
   const auto& [at, last] = *std::prev(next);
   const Item* there = source.find(at);
   const Item* lost = history_.branches(source_of(key))[log.source_branch].find(at);
@@ -179,6 +181,7 @@ void MirrorJudge::see_state(const PartitionKey& key, const MirrorState& before) 
     log.source_branch = history_.log(source_of(key)).number;
     log.is_given = false;
   }
+  if (topic.took_gap && (before.accepts_gap || state.accepts_gap)) log.accepted_below = log.end;
   if (state.round_end != kNoOffset) topic.first_round = std::min(topic.first_round, world_.now());
   if (state.stop != MirrorStop::kNone && state.stop != before.stop) check_stop(key);
   if (!state.is_incomplete) check_keys(key, period_of(key));
@@ -204,9 +207,10 @@ void MirrorJudge::check_fork(const PartitionKey& key, const MirrorState& before)
 // A complete copy may lack a record only if that changes the value of no key.
 void MirrorJudge::check_keys(const PartitionKey& key, const TopicMirror& period) {
   const Topic& topic = history_.topics[key.topic];
-  if (!topic.was_compacted || topic.took_gap) return;
+  if (!topic.was_compacted) return;
   const Branch& log = history_.log(key);
-  const Offset from = std::max(log.start, first_offset_of(period, key.partition));
+  const Offset from =
+      std::max({log.start, first_offset_of(period, key.partition), log.accepted_below});
   const auto check = [=, this, &log](const Branch& source) -> Verdict {
     std::map<std::optional<std::string>, Offset> missed;
     for (const auto& [at, item] : source.items)
@@ -242,12 +246,13 @@ void MirrorJudge::check_lost_keys(const PartitionKey& key) {
           key, at));
 }
 
-bool MirrorJudge::may_wait_for_epoch(const PartitionKey& key) {
+bool MirrorJudge::may_wait(const PartitionKey& key) {
   const Branch& log = history_.log(key);
   const Branch& source = history_.log(source_of(key));
-  return history_.topics[key.topic].was_compacted && source.number > log.source_branch &&
-         !source.entries.empty() &&
-         source.entries.rbegin()->second.meta.term.value < log.state.source_epoch &&
+  if (source.number <= log.source_branch) return false;
+  const bool lacks_epoch = history_.topics[key.topic].was_compacted && !source.entries.empty() &&
+                           source.entries.rbegin()->second.meta.term.value < log.state.source_epoch;
+  return (lacks_epoch || (log.start == log.end && source.end < log.end)) &&
          history_.excuse("records that cannot be compared");
 }
 
@@ -274,6 +279,7 @@ void MirrorJudge::check_stop(const PartitionKey& key) {
        history_.topics[source_of(key).topic].was_gone) ||
       (stop == kTopicDeleted && history_.topics[source_of(key).topic].has_shrunk) ||
       (stop == kMissedTombstones && topic.was_compacted && (tombstones_expire || holds_lost)) ||
+      (stop == kMissedRecords && holds_lost && log.start == log.end) ||
       (stop == kMissedRecords &&
        (period_of(key).has_own_retention || (topic.keeps_jobs && topic.was_compacted)) &&
        std::ranges::any_of(sources, starts_later));

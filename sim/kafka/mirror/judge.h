@@ -23,9 +23,9 @@ class MirrorJudge final : public HistoryReader {
   void see_table(const PartitionKey& key, const TierState& before) override;
   /// An operator is about to delete this topic of an old primary, as the manual says.
   void check_rescued(const Topic& topic);
-  /// A source with old disks that has not reached the copy's epoch again, and has compacted the
-  /// copy's last offset, gives no evidence either way. The partition then waits, and says why.
-  bool may_wait_for_epoch(const PartitionKey& key);
+  /// A source that has lost entries gives no evidence either way while it is shorter than an empty
+  /// copy, or has not reached the epoch of a compacted one. The partition then waits, and says why.
+  bool may_wait(const PartitionKey& key);
 
   // judge_rounds.cc
   void see_topic(Topic& topic, const TopicMirror& before, const ClusterImage& image) override;

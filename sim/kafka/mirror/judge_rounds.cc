@@ -177,7 +177,7 @@ std::string MirrorJudge::what_lags(const Topic& copy, bool may_stop) {
   std::set<int32_t> stopped;
   for (int32_t p = 0; p < copy.partitions; ++p) {
     const MirrorState& state = history_.log({copy.id, p}).state;
-    if (state.stop == MirrorStop::kNone && !may_wait_for_epoch({copy.id, p})) continue;
+    if (state.stop == MirrorStop::kNone && !may_wait({copy.id, p})) continue;
     if (!may_stop) return "is stopped: " + state.stop_text;
     stopped.insert(p);
   }

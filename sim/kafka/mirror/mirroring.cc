@@ -140,11 +140,12 @@ Result<> Mirroring::prepare_for_rewind() {
 }
 
 Result<> Mirroring::catch_up(bool may_stop) {
-  std::string why;
   return insist("see the mirror catch up", [&]() -> Result<> {
-    why = judge_.what_lags(standby(), may_stop);
+    const std::string why = judge_.what_lags(standby(), may_stop);
     if (why.empty()) return {};
-    if (desk_.has_paused || why.contains("is stopped"))
+    const auto has_stopped = [](const auto& topic) { return topic.second.was_outside; };
+    if (desk_.has_paused || history_.losses > 0 ||
+        std::ranges::any_of(history_.topics, has_stopped))
       TRY(mend(standby(), whole().mirror, !may_stop));
     return fail(Errc::kTimedOut, why);
   });

@@ -78,7 +78,7 @@ Result<> Trial::give_bad_orders() {
   using Action = MirrorRequest::Action;
   TRY(add_own());
   TRY(see_obstacle({name_, name_of(to_)}, MirrorRemark::Kind::kSourceFailed));
-  const Topic& copy = *history_.find(to_, at(to_).topic);
+  const Topic& copy = history_.topics[key_at(to_).topic];
   const MirrorTopic topic{copy.name, copy.id, 1, copy.mirror};
   const MirrorRequest append{.action = Action::kAppend, .partitions = {{.key = {copy.id, 0}}}};
   const std::pair<const char*, MirrorRequest> mistakes[] = {

@@ -36,7 +36,7 @@ Result<> Mirroring::mend(Site site, const std::string& mirror, bool ends_stops) 
     Topic& topic = history_.topics.at(partition.key.topic);
     const MirrorStop stop = partition.state.stop;
     if (!ends_stops || !topic.follows() || stop == kOtherCluster) continue;
-    if (stop == kNone ? !judge_.may_wait_for_epoch(partition.key)
+    if (stop == kNone ? !judge_.may_wait(partition.key)
                       : partition.state.serial < topic.mirror.serial)
       continue;
     // No gap may be accepted after a loss at the source.

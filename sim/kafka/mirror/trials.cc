@@ -94,7 +94,7 @@ Result<> Trial::catch_up_own(bool may_stop) {
   return insist("see a second mirror catch up", [&]() -> Result<> {
     const Topic* copy = history_.find(to_, at(to_).topic);
     const std::string why = copy ? judge_.what_lags(*copy, may_stop) : "does not exist";
-    if (copy && (copy->was_outside || why.contains("is stopped"))) TRY(mend(to_, name_, !may_stop));
+    if (copy && copy->was_outside) TRY(mend(to_, name_, !may_stop));
     return why.empty() ? Result<>() : fail(Errc::kTimedOut, name_ + " " + why);
   });
 }

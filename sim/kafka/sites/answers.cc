@@ -104,6 +104,12 @@ void History::see_lookup(const PartitionKey& key, size_t since, Offset end, int6
           violated(names.false_read, "a client is told the start {}, but the log starts at {}",
                    found.value, branch.start.value),
           key);
+    if (time == Special::kLatest &&
+        found < std::min(end, branch.number == since ? end : branch.fork))
+      return at(
+          violated(names.false_read, "a client is told the end {}, but the log had reached {}",
+                   found.value, end.value),
+          key);
     if (!names_record || topics[key.topic].was_compacted) return std::nullopt;
     const Item* answer = branch.find(found);
     const int64_t least = !is_highest ? time : answer ? *answer->record.timestamp_ms + 1 : 0;

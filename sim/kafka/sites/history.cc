@@ -120,9 +120,13 @@ void History::break_transactions(Site site) {
         item.is_broken |= item.fate == Item::Fate::kOpen;
 }
 
-void History::see_cut(const PartitionKey& key, LogIndex from, LogIndex /*prefix*/) {
-  if (const Branch& old = log(key); old.entries.lower_bound(from) == old.entries.end()) return;
-  branches(key).push_back(log(key).cut(from));
+void History::see_cut(const PartitionKey& key, LogIndex from, LogIndex prefix) {
+  const Branch& old = log(key);
+  if (old.entries.lower_bound(from) == old.entries.end()) return;
+  // A record that has been compacted stays away, although the one that replaced it is lost.
+  for (auto& [offset, item] : branches(key).emplace_back(old.cut(from)).items)
+    item.is_lost |= item.index <= prefix && topics[key.topic].was_compacted &&
+                    old.is_obsolete(offset, /*is_strict=*/false);
   break_transactions(topics[key.topic].site);
   ++losses;
 }
@@ -138,7 +142,7 @@ void History::see_dropped(const TopicId& topic) {
 }
 
 void History::rewind(Site site, LogIndex index) {
-  metadata_seen[site] = index;
+  metadata_seen[site] = std::min(metadata_seen[site], index);
   deletions.keeps_policies = false;
   ++losses;
   for (HistoryReader* reader : readers) reader->see_rewind(site);

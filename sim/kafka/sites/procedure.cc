@@ -59,6 +59,7 @@ Result<> Procedure::repeat(std::string_view what, const std::function<Result<>()
     c_.runtime.log().debug("workload", "{}", why);
     Violation failed(history_.names.stuck, why);
     failed.cause = what;
+    for (const Topic* topic : used_) failed.subjects.push_back(subject::topic(topic->name));
     if (auto stuck = wait.see({std::move(failed), left ? left() : 0})) {
       world.fail_run(*std::move(stuck));
       return done;

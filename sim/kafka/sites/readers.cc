@@ -80,7 +80,7 @@ Result<> Programs::look_up(Client& c, const PartitionKey& key) {
   const Item* item = log.find(Offset(c.draws.draw_between(0, end.value, "whose time")));
   const int64_t time = item != nullptr && c.draws.hits(1, 2, "by time")
                            ? *item->record.timestamp_ms + c.draws.draw_between(0, 1, "later")
-                           : c.draws.draw_between(-6, -2, "which offset");
+                           : c.draws.draw_between(-6, -1, "which offset");
   const protocol::ListOffsetsRequest request{
       .topics = {{name_for(key).topic, {{key.partition, newest_epoch_of(log), time}}}},
       .timeout_ms = 2'000};

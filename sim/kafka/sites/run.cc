@@ -18,7 +18,7 @@ class Operators {
   void order(const Fault& step) { steps_[is_by_second(step) ? 1 : 0].push_back(step); }
   /// Sets the sites up, takes the ordered steps until the scenario is over, and checks the sites.
   Result<> run(Client& c) {
-    TRY(carry_out(c, {}, &Procedure::set_up));
+    TRY(complete(c, &Procedure::set_up));
     bool has_colleague = true;
     sites_.spawn("sites/colleague", [&](Client& colleague) {
       (void)take_steps(colleague, steps_[1]);
@@ -26,7 +26,19 @@ class Operators {
     });
     (void)take_steps(c, steps_[0]);
     while (has_colleague) TRY(c.sleep(20_ms));
-    return carry_out(c, {}, &Procedure::finish);
+    return complete(c, &Procedure::finish);
+  }
+  /// The checks of a run depend on these procedures, so one that is overtaken begins again.
+  Result<> complete(Client& c, const std::function<Result<>(Procedure&)>& run) {
+    Result<> done;
+    for (int attempts = 0; attempts < 20; ++attempts) {
+      done = carry_out(c, {}, run);
+      if (done || sites_.world.failure()) return done;
+      TRY(c.sleep(100_ms));
+    }
+    sites_.history.blame(
+        violated("harness", "the operator cannot begin or end the run: {}", done.error().text()));
+    return done;
   }
   Result<> carry_out(Client& c, const Fault& step, const std::function<Result<>(Procedure&)>& run) {
     return sites_.with_new_clients(c, [&](Client& fresh) {
@@ -41,16 +53,19 @@ class Operators {
   Result<> take(Client& c, const Fault& step) {
     const Row& row = row_of(step);
     while ((claimed_ & row.claims) != 0) TRY(c.sleep(10_ms));
-    if (!can_act(step, sites_.scenario) ||
-        (row.needs == Needs::kFollower && desk_.link != Link::kFollows) ||
-        (sites_.gone && (step.kind == KafkaFault::kMirror || row.claims == kEverything)))
+    if (!can_act(step, sites_.scenario) || (row.needs_follower() && desk_.link != Link::kFollows) ||
+        (sites_.gone && (step.kind == KafkaFault::kMirror || row.claims == kEverything))) {
+      c.runtime.log().debug("workload", "an operator skips {}", step.text());
       return {};
+    }
     c.runtime.log().debug("workload", "an operator begins {}", step.text());
     note_fault(sites_.world, std::nullopt, step, "carries out " + step.text());
     sites_.nemesis().took(step.kind);
     if (busy_++ > 0) ++sites_.history.reached["procedures at the same time"];
     claimed_ |= row.claims;
-    (void)carry_out(c, step, row.run);
+    if (const Result<> done = carry_out(c, step, row.run); !done)
+      c.runtime.log().debug("workload", "an operator gives {} up: {}", row.what,
+                            done.error().text());
     claimed_ &= ~uint32_t{row.claims};
     --busy_;
     return {};
@@ -97,7 +112,7 @@ void run_sites(World& world, const Scenario& scenario, const RunSettings& settin
   if (has_backups(scenario) && !both.gone && !world.failure()) {
     both.destroy(operators.primary(), /*with_bucket=*/true);
     both.spawn("sites/operator", [&](sites::Client& c) {
-      (void)operators.carry_out(c, {}, [&](sites::Procedure& p) { return p.read_site(standby); });
+      (void)operators.complete(c, [&](sites::Procedure& p) { return p.read_site(standby); });
     });
     both.await_clients();
   }

@@ -16,6 +16,7 @@ enum class Needs : uint8_t {
   kNothing,
   kMirrors,
   kFollower,  ///< Besides, the operator skips the step unless one site follows the other then.
+  kLogins,    ///< The same, and the clients log in.
   kStore,
   kBackups,
 };
@@ -47,8 +48,10 @@ struct Row {
   Part part;
   uint32_t weight;
   std::string_view amounts = "0";  ///< Each digit is drawn equally often.
-  int64_t longest_ms = 0;          ///< Of the step's `for`.
+  int64_t longest_ms = 0;          ///< The limit of the step's `for`.
   bool may_crash = false;          ///< It kills brokers, or fills their disks.
+
+  bool needs_follower() const { return needs == Needs::kFollower || needs == Needs::kLogins; }
 };
 
 std::span<const Row> rows();

@@ -63,6 +63,7 @@ class SiteDraws : public themes::Script {
   uint32_t east_ = 0;
   uint32_t west_ = 0;
   Instant from_;
+  Instant followed_from_;  ///< The steps of the second operator come later.
   bool follows_ = false;
   bool has_turned_ = false;
   std::vector<const Row*> enabled_;
@@ -132,8 +133,7 @@ void SiteDraws::draw_store() {
 bool SiteDraws::fits(const Row& row) const {
   Fault step{.kind = row.kind};
   step.words[0] = sites::word_of(row);
-  if (!can_act(step, s) || (row.needs == sites::Needs::kFollower && !follows_)) return false;
-  if (row.what == "rights" || row.what == "demote") return has_logins(s);
+  if (!can_act(step, s) || (row.needs_follower() && !follows_)) return false;
   return row.what != "lose_log" || (east_ >= 3 && !has_turned_);
 }
 
@@ -224,9 +224,9 @@ void SiteDraws::add_round(bool is_first) {
 }
 
 Instant SiteDraws::near_a_step() {
-  std::vector<Instant> times{from_};
+  std::vector<Instant> times{followed_from_};
   for (const Fault& fault : s.faults)
-    if (is_step(fault)) times.push_back(fault.at);
+    if (is_step(fault) && fault.at >= followed_from_) times.push_back(fault.at);
   const Instant at = times[draws.draw(times.size(), "beside which step")];
   return std::min(at + ms(0, one_of({5, 50, 500})), Instant{} + s.length - 1_ms);
 }
@@ -234,7 +234,8 @@ Instant SiteDraws::near_a_step() {
 void SiteDraws::add_second_operator() {
   follows_ = has_mirrors(s);
   for (int64_t left = draws.draw_between(0, 3, "steps of the second operator"); left > 0; --left)
-    if (const Row* row = draw_row(/*is_chore=*/!one_in(4))) {
+    if (const Row* row = draw_row(/*is_chore=*/!one_in(4));
+        row != nullptr && row != &sites::row_of(KafkaFault::kTier, "rewind")) {
       now = near_a_step();
       add_step(*row).words[1] = 1;
     }
@@ -312,10 +313,11 @@ void SiteDraws::draw(bool with_mirror) {
     if (row.part != Part::kNone && !one_in(3)) enabled_.push_back(&row);
   from_ = now = Instant{} + (s.brokers == 2 && !with_mirror ? 500_ms : 1'500_ms);
   wait(with_mirror ? ms(0, 600) : ms(600, 1'500));
+  followed_from_ = now;
   if (with_mirror) {
     if (one_in(6)) add_step(KafkaFault::kMirror, "trim");
     if (has_store(s) && !one_in(4)) add_step(KafkaFault::kMirror, "tier").amount = 0;
-    add_step(KafkaFault::kMirror, "add");
+    followed_from_ = add_step(KafkaFault::kMirror, "add").at;
     wait(300_ms);
     if (has_store(s) && one_in(2)) add_step(KafkaFault::kMirror, "tier").amount = 1;
   }
@@ -335,6 +337,29 @@ void SiteDraws::draw(bool with_mirror) {
     add_late_founder(s.length);
   }
   sort_by_time(s.faults);
+}
+
+std::string why_step_is_idle(const Fault& step, const Scenario& scenario) {
+  using enum sites::Needs;
+  const Row& row = sites::row_of(step);
+  if (!can_act(step, scenario))
+    return fmt::format("this step needs the setting {}", row.needs == kLogins  ? "security.login"
+                                                         : row.needs == kStore ? "mirror.buckets"
+                                                                               : "mirror.backups");
+  const auto follows = [&](FaultKind kind, std::string_view what) {
+    return std::ranges::any_of(scenario.faults, [&](const Fault& other) {
+      return other.kind == kind && sites::row_of(other).what == what && other.at <= step.at;
+    });
+  };
+  if (row.needs_follower() && !follows(KafkaFault::kMirror, "add"))
+    return "the operator skips this step, because no step `add` precedes it";
+  if (row.what == "rejoin" && !follows(KafkaFault::kMirror, "force"))
+    return "the operator skips this step, because no step `force` precedes it";
+  if (step.kind == KafkaFault::kTier && row.what == "rewind" && !follows(step.kind, "copy_disks"))
+    return "the operator skips this step, because no step `copy_disks` precedes it";
+  if (step.amount < 0 || step.amount > 7) return "the amount of a step is from 0 to 7";
+  if (step.duration > 60_s) return "the heal does not end a step, so the run will be slow";
+  return {};
 }
 
 Scenario site_scenario(uint64_t seed, bool with_mirror) {
@@ -389,22 +414,27 @@ bool has_late_founder(const Scenario& scenario) {
 }
 
 bool can_act(const Fault& step, const Scenario& scenario) {
+  using enum sites::Needs;
   const sites::Needs needs = sites::row_of(step).needs;
   if (step.kind == KafkaFault::kMirror && !has_mirrors(scenario)) return false;
-  if (needs == sites::Needs::kStore) return has_store(scenario);
-  return needs == sites::Needs::kBackups ? has_backups(scenario) : brokers_at_west(scenario) > 0;
+  if (needs == kLogins) return has_logins(scenario);
+  if (needs == kStore) return has_store(scenario);
+  return needs == kBackups ? has_backups(scenario) : brokers_at_west(scenario) > 0;
 }
 
 std::string why_sites_ignore(const Fault& fault, const Scenario& scenario) {
   const bool needs_mirrors =
       fault.kind >= KafkaFault::kMirror && fault.kind <= KafkaFault::kLoseSite;
   if (needs_mirrors && !has_mirrors(scenario))
-    return "there is no second cluster that mirrors without the setting mirror.brokers";
-  if (is_step(fault) ? !can_act(fault, scenario)
-                     : fault.kind == KafkaFault::kBucket && !has_store(scenario))
-    return "there is no object store without the setting tier.brokers or mirror.backups";
+    return "there is no second cluster unless mirror.brokers is set, and is less than `brokers`";
+  if ((is_step(fault) || fault.kind == KafkaFault::kBucket) && brokers_at_west(scenario) == 0)
+    return "there is no object store, and no second cluster, unless tier.brokers is set, and is "
+           "less than `brokers`";
+  if (fault.kind == KafkaFault::kBucket && !has_store(scenario))
+    return "there is no object store without the setting mirror.buckets";
+  if (is_step(fault)) return why_step_is_idle(fault, scenario);
   if (brokers_at_west(scenario) == 0 || !is_of_model(fault.kind) || needs_mirrors ||
-      is_step(fault) || fault.kind == KafkaFault::kBucket || fault.kind == KafkaFault::kStop ||
+      fault.kind == KafkaFault::kBucket || fault.kind == KafkaFault::kStop ||
       fault.kind == KafkaFault::kStutter)
     return {};
   return has_mirrors(scenario) ? "this fault has no effect in a run with two clusters"

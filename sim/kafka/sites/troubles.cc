@@ -76,7 +76,6 @@ void TwoSites::copy_disks(Site site, Duration delay) {
       for (const std::string& path : bucket->paths_of({id, p})) store_->delay_removal(path, delay);
   copied = site;
   copied_commits_ = insides_[site]->commits();
-  copied_metadata_ = history.metadata_seen[site];
   copies_.clear();
   for (uint32_t i = 0; i < sizes_[site]; ++i)
     for (uint32_t d = 0; d < scenario.directories; ++d)
@@ -86,6 +85,7 @@ void TwoSites::copy_disks(Site site, Duration delay) {
 
 void TwoSites::put_disks_back() {
   const Site site = copied.value();
+  was_rewound_[site] = true;
   restart(site);
   auto image = copies_.begin();
   for (uint32_t i = 0; i < sizes_[site]; ++i)
@@ -95,7 +95,6 @@ void TwoSites::put_disks_back() {
       *image++ = copy_of(disk, knob(world, Knob::kTiers));
     }
   insides_[site]->rewind(copied_commits_);
-  history.rewind(site, copied_metadata_);
 }
 
 void TwoSites::swap_bucket(Site site) {

@@ -146,6 +146,7 @@ void TwoSites::watch(Site site) {
   };
   insides_[site]->on_entry = std::bind_front(&History::see_entry, &history);
   losses(site).listener = &history;
+  losses(site).on_metadata_cut = std::bind_front(&History::rewind, &history, site);
   if (!bucket) return;
   it.on_step = [this, &it, check = it.on_step](const PartitionKey& key, const RaftSent* sent) {
     check(key, sent);
@@ -237,13 +238,15 @@ void TwoSites::judge_site(Site site) {
     blame(site, found);
   repairers_[site]->leave();
   // Brokers cannot always tell that their disks were put back.
-  if (copies_.empty()) blame(site, losses(site).check_settled(/*can_pause=*/true));
+  if (!was_rewound_[site]) blame(site, losses(site).check_settled(/*can_pause=*/true));
 }
 
 void TwoSites::sum_up(const RunOptions& options, RunReport& report) {
   world.on_turn = nullptr;
   report.violation = world.failure() ? world.failure() : world.lateness;
   if (report.violation && !report.violation->at) report.violation->at = world.now();
+  const bool is_cluster_lost = losses(kEast).is_cluster_lost() || losses(kWest).is_cluster_lost();
+  if (is_cluster_lost && history.excuse("the cluster is lost")) report.violation.reset();
   report.acked = history.acknowledged();
   report.commits =
       static_cast<uint64_t>(std::ranges::count_if(history.commits, &Commit::is_acknowledged));

@@ -129,7 +129,7 @@ class TwoSites {
   std::optional<Nemesis> nemesis_;
   std::vector<DiskImage> copies_;
   WhiteBox::Commits copied_commits_;
-  LogIndex copied_metadata_;
+  std::array<bool, 2> was_rewound_{};
   std::map<std::string, ObjectStore::Object> aside_;
   uint32_t spawned_ = 0;
   uint32_t running_ = 0;

@@ -2,6 +2,7 @@
 #include "api/tiers.h"
 #include "client/admin/admin.h"
 #include "node/shard/shard.h"
+#include "sim/faults/fault_notes.h"
 #include "sim/kafka/aimed/ruin.h"
 #include "sim/kafka/tier/backing_up.h"
 #include "sim/kafka/wait.h"
@@ -168,6 +169,7 @@ Result<> BackingUp::lose_log() {
   const bool only_cuts = step_.amount == 1;
   if (sites_.cluster(at_).broker_count() < 3 || desk_.has_lost_log) return {};
   desk_.has_lost_log = true;
+  TRY(insist("see the primary settle", [&] { return require(!sites_.cluster(at_).unsettled()); }));
   TRY(create(kSingle));
   PartitionKey key{history_.find(at_, kSingle)->id, 0};
   const Offset dropped(c_.draws.draw_between(1, 10, "dropped before the loss"));
@@ -183,7 +185,6 @@ Result<> BackingUp::lose_log() {
       return back_up(/*keeps=*/false);
     }));
   }
-  TRY(insist("see the primary settle", [&] { return require(!sites_.cluster(at_).unsettled()); }));
   const uint64_t line = history_.log(key).table.line;
   Fault loss{.kind = KafkaFault::kRuin, .duration = 1_ms};
   loss.words[0] = std::to_underlying(only_cuts ? RuinIn::kWal : RuinIn::kDisk);
@@ -217,7 +218,10 @@ Result<> BackingUp::lose_object() {
   const Topic* offsets = history_.find(at_, kOffsetsTopic);
   if (offsets == nullptr) return {};
   for (const std::string& path : judge_.paths_of({offsets->id, 0}))
-    if (sites_.store().objects.erase(path) > 0) break;
+    if (sites_.store().objects.erase(path) > 0) {
+      note_fault(sites_.world, sites_.store().machine(), step_, "loses the object " + path);
+      break;
+    }
   judge_.check_restored(TRY(restore_one(*backup, orders)));
   return {};
 }

@@ -25,6 +25,7 @@ struct ExplainArguments {
   bool no_shrink = false;
   bool json = false;
   bool each = false;
+  bool ends_when_overdue = false;
 };
 
 Result<std::pair<Instant, Instant>> parse_window(const std::string& text) {
@@ -45,16 +46,22 @@ sim::FailsAlike fails_with(Reruns& reruns, std::string signature) {
   };
 }
 
+// The shrinker may have added a choice of the schedule.
+int64_t count_faults(const sim::Trial& scenario) {
+  return std::ranges::count(scenario.faults(), false, &sim::Fault::chooses_schedule);
+}
+
 Result<> shrink_within_budget(Task& task, Session& session, Reruns& reruns,
                               sim::TrialPtr& scenario) {
   const std::optional<SimFailure> first = TRY(reruns.failure_of(*scenario));
   if (!first) return {};
   const sim::TrialPtr given = scenario;
   scenario = TRY(reruns.shrink(given, *first)).scenario;
+  reruns.seek(*first);
   if (scenario == given) return {};
   return session.out.note(task, fmt::format("explaining a smaller scenario that fails in the same "
                                             "way, with {} of {} faults; --save FILE writes it",
-                                            scenario->faults().size(), given->faults().size()));
+                                            count_faults(*scenario), count_faults(*given)));
 }
 
 Result<std::set<std::string>> steps_of_passing_runs(Reruns& reruns, const sim::Trial& scenario) {
@@ -82,7 +89,7 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
                                   const ExplainArguments& arguments) {
   Reruns reruns(task, session, model, arguments.rerun);
   sim::TrialPtr scenario = TRY(reruns.load());
-  if (arguments.each) return write_notes_of(*scenario);
+  if (arguments.each) return write_notes_of(*scenario, arguments.ends_when_overdue);
   TRY(check_explain_outputs(task, session, model, arguments));
   sim::ExplainOptions options;
   if (!arguments.window.empty()) options.window = TRY(parse_window(arguments.window));
@@ -206,6 +213,7 @@ void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model,
                     "Print the explanation and all notes of the run as JSON, as -o json does");
   // Reruns::record() starts its process with this flag.
   command->add_flag("--each", arguments->each)->group("");
+  command->add_flag("--end-when-overdue", arguments->ends_when_overdue)->needs("--each")->group("");
   command->callback([&chosen, &model, arguments, journals, command] {
     chosen.computes = arguments->each;
     const std::string unfit =

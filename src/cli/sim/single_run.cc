@@ -36,7 +36,7 @@ Result<std::optional<SimFailure>> Reruns::run(
     const std::function<bool(std::string_view)>& take_line) {
   std::vector<std::string> words{std::move(command), scenario.print()};
   if (!arguments_.plant.empty()) words.push_back("--plant=" + arguments_.plant);
-  if (ends_when_overdue_ && words[0] == "replay") words.emplace_back("--end-when-overdue");
+  if (ends_when_overdue_) words.emplace_back("--end-when-overdue");
   std::optional<SimFailure> reported;
   const auto take_summary = [&](const sim::RunSummary& summary) {
     last_events_ = summary.events;
@@ -121,13 +121,16 @@ Result<sim::RecordedRun> Reruns::record(const sim::Trial& scenario) {
   return recorded;
 }
 
-ExitCode write_notes_of(const sim::Trial& scenario) {
+ExitCode write_notes_of(const sim::Trial& scenario, bool ends_when_overdue) {
   // Out may wait, which a fiber of the simulated world must not do. Each line leaves at once,
   // because the process may die at any moment.
-  const sim::RunResult result = sim::run_and_write_notes(scenario, [](std::string_view line) {
-    std::fwrite(line.data(), 1, line.size(), stdout);
-    std::fflush(stdout);
-  });
+  const sim::RunResult result = sim::run_and_write_notes(
+      scenario,
+      [](std::string_view line) {
+        std::fwrite(line.data(), 1, line.size(), stdout);
+        std::fflush(stdout);
+      },
+      ends_when_overdue);
   return result.violation ? ExitCode::kViolated : ExitCode::kOk;
 }
 

@@ -66,6 +66,6 @@ class Reruns {
 };
 
 /// The other side of Reruns::record(): runs the scenario here, and writes its notes to stdout.
-ExitCode write_notes_of(const sim::Trial& scenario);
+ExitCode write_notes_of(const sim::Trial& scenario, bool ends_when_overdue);
 
 }  // namespace taffrail::cli

@@ -107,6 +107,18 @@ Result<std::vector<Slice>> split_fetched(Slice records, Offset end, size_t batch
   return pieces;
 }
 
+// Whether the log is empty, and nothing shows that the source's earlier records are the ones that
+// it had. It has deleted its last batch, or has skipped to what was then the source's start.
+bool has_lost_sight_of_source(Partition& partition) {
+  const MirrorState& state = partition.mirroring().latest();
+  const ReadView view = partition.view();
+  const std::vector<int64_t>& firsts = partition.mirroring().wanted().first_offsets;
+  const auto index = static_cast<size_t>(partition.key().partition);
+  const bool has_skipped = view.log_start == view.log_end && state.missed_end == view.log_end &&
+                           (index >= firsts.size() || Offset(firsts[index]) < view.log_end);
+  return !state.accepts_gap && (state.tail_end == view.log_end || has_skipped);
+}
+
 }  // namespace
 
 Partition* PartitionCopy::find(BrokerContext& broker) const {
@@ -328,8 +340,7 @@ void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
   if (start < end && !is_proven)
     return begin_comparison(check.copy, start,
                             check.last ? Offset(check.last->base_offset) : end - 1);
-  if (const MirrorState& state = partition->mirroring().latest();
-      verdict.start < end && !is_proven && state.tail_end == end && !state.accepts_gap) {
+  if (verdict.start < end && !is_proven && has_lost_sight_of_source(*partition)) {
     const std::string doubt = fmt::format(
         "the source has records below offset {} that cannot be compared with the empty copy",
         end.value);

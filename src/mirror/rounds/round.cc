@@ -349,6 +349,9 @@ Round::Standing Round::judge(const Copy& copy) {
         unread(topic.name, "The end of topic " + topic.name, copy.ends.error()));
     return Standing::kFailed;
   }
+  // The round would delete the offsets of a partition that the source has lost, and that will stop.
+  if (std::ssize(*copy.ends) < topic.partitions)
+    return outside("has more partitions than its source");
   for (int32_t index = 0; index < std::ssize(*copy.ends); ++index) {
     const MirrorPartition& partition = latest_[{topic.id, index}];
     const Offset end = (*copy.ends)[index];
@@ -384,10 +387,9 @@ bool Round::is_in_first_copy(const Copy& copy) {
   bool has_reached = !first.ends.empty();
   for (int32_t index = 0; has_reached && index < std::ssize(first.ends); ++index) {
     // The source may have lost its end since.
-    const bool is_read = copy.ends && index < std::ssize(*copy.ends);
-    const Offset end =
-        std::min(first.ends[index], is_read ? (*copy.ends)[index] : first.ends[index]);
-    has_reached = why_behind(latest_[{topic.id, index}], period.second, end).empty();
+    if (copy.ends && index < std::ssize(*copy.ends))
+      first.ends[index] = std::min(first.ends[index], (*copy.ends)[index]);
+    has_reached = why_behind(latest_[{topic.id, index}], period.second, first.ends[index]).empty();
   }
   first.is_over = first.is_over || has_reached;
   return !first.is_over && runtime_.now() >= first.awaited_until;

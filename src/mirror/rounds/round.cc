@@ -349,9 +349,6 @@ Round::Standing Round::judge(const Copy& copy) {
         unread(topic.name, "The end of topic " + topic.name, copy.ends.error()));
     return Standing::kFailed;
   }
-  // The round would delete the offsets of a partition that the source has lost, and that will stop.
-  if (std::ssize(*copy.ends) < topic.partitions)
-    return outside("has more partitions than its source");
   for (int32_t index = 0; index < std::ssize(*copy.ends); ++index) {
     const MirrorPartition& partition = latest_[{topic.id, index}];
     const Offset end = (*copy.ends)[index];

@@ -63,8 +63,8 @@ void MirrorJudge::see_own(const PartitionKey& key, const Appended& batch) {
 MirrorJudge::Verdict MirrorJudge::check_copied(const PartitionKey& key, const Branch& source,
                                                const Appended& batch) {
   Branch& log = history_.log(key);
-  // A copy that has nothing yet begins at the source's start.
-  const auto held = log.items.lower_bound(batch.from == log.copied_from ? log.start : Offset(0));
+  // A first copy that holds nothing begins at the source's start.
+  const auto held = log.items.lower_bound(log.state.round_end == kNoOffset ? log.start : Offset(0));
   const bool must_stop = period_of(key).has_own_retention && !history_.topics[key.topic].took_gap &&
                          held != log.items.end() && held->first < batch.from;
   for (Offset at = batch.from; at < batch.end; ++at) {
@@ -279,7 +279,7 @@ void MirrorJudge::check_stop(const PartitionKey& key) {
        history_.topics[source_of(key).topic].was_gone) ||
       (stop == kTopicDeleted && history_.topics[source_of(key).topic].has_shrunk) ||
       (stop == kMissedTombstones && topic.was_compacted && (tombstones_expire || holds_lost)) ||
-      (stop == kMissedRecords && holds_lost && log.start == log.end) ||
+      (stop == kMissedRecords && sources.size() > 1 && log.start == log.end) ||
       (stop == kMissedRecords &&
        (period_of(key).has_own_retention || (topic.keeps_jobs && topic.was_compacted)) &&
        std::ranges::any_of(sources, starts_later));

@@ -218,7 +218,13 @@ Result<> Mirroring::abandon() {
 }
 
 Result<> Mirroring::rejoin() {
-  if (desk_.link != Link::kForked) return {};
+  const auto is_promoted = [this](const auto& one) {
+    const Topic& topic = one.second;
+    return topic.site == at_ && topic.is_writable() && is_of_programs(topic.name) &&
+           topic.mirror.was_forced;
+  };
+  // A site whose promoted topics have all been deleted is no new primary.
+  if (desk_.link != Link::kForked || std::ranges::none_of(history_.topics, is_promoted)) return {};
   sites_.copied.reset();
   std::vector<admin::RejoinedTopic> topics;
   TRY(insist("rejoin", [&]() -> Result<> {

@@ -98,6 +98,7 @@ void Branch::apply(const PartitionCommand& command) {
   if (command.kind == Kind::kSetLogStart) start = std::max(start, command.start);
   if (command.kind == Kind::kMirror) state = *command.mirror;
   if (command.kind == Kind::kTier) table = *command.tier;
+  may_lack_table &= command.kind != Kind::kTier;
   local_start = std::max(local_start, table.local_start);
 }
 

@@ -68,6 +68,7 @@ struct Branch {
   Offset forget_below;
   Offset local_start;  ///< The highest that any table has had.
   TierState table;
+  bool may_lack_table = false;  ///< A hole may have taken the entry that stated it.
   MirrorState state;
 
   // The judges' notes.

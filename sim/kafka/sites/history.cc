@@ -133,7 +133,10 @@ void History::see_cut(const PartitionKey& key, LogIndex from, LogIndex prefix) {
 
 void History::see_hole(const PartitionKey& key, const Hole& hole) {
   if (hole.part != GivenUp::kRecords && hole.part != GivenUp::kUnconfirmed) return;
-  for (auto& [offset, item] : log(key).items) item.is_lost |= hole.holds(offset);
+  Branch& now = log(key);
+  for (auto& [offset, item] : now.items) item.is_lost |= hole.holds(offset);
+  for (const auto& [index, entry] : now.entries)
+    now.may_lack_table |= hole.replaces(index) && entry.meta.kind == EntryKind::kCommand;
 }
 
 void History::see_dropped(const TopicId& topic) {

@@ -161,7 +161,9 @@ std::optional<bool> BucketJudge::includes(const Backup& backup, const Place* pla
 }
 
 bool BucketJudge::is_broken(const Backup& backup, const Place* place) {
-  if (place == nullptr || !backup.branches.contains(place->key)) return false;
+  if (place == nullptr) return false;
+  if (const Topic& topic = history_.topics[place->key.topic]; !backup.branches.contains(place->key))
+    return topic.was_gone && !topic.is_doomed;
   const Branch& truth = *backup.branches.at(place->key);
   if (const Item* item = truth.find(*place)) return item->is_broken || item->is_lost;
   return std::ranges::any_of(history_.branches(place->key), [&](const Branch& earlier) {
@@ -194,10 +196,11 @@ void BucketJudge::check_commits(const Backup& backup, Instant asked) {
 }
 
 Offset BucketJudge::offset_in(const Backup& backup, const TopicId& input) {
-  Offset last = kNoOffset;
+  const Stored* last = nullptr;
   for (const Stored& one : history_.topics[input].stored)
-    if (includes(backup, &one.place) == true) last = one.offset;
-  return last;
+    if (includes(backup, &one.place) == true && (!last || last->place.offset < one.place.offset))
+      last = &one;
+  return last == nullptr ? kNoOffset : last->offset;
 }
 
 void BucketJudge::check_restored(const PartitionKey& key) {

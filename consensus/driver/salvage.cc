@@ -1,6 +1,6 @@
 #include "consensus/driver/salvage.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>
@@ -224,7 +224,7 @@ Result<std::vector<Salvage::CommittedEnd>> Salvage::committed_ends(Task& task) {
     TRY(check_leads());
     if (!answer && answer.error().code != Errc::kCorrupt) return may_repair(other);
     if (!answer || !*answer || !(*answer)->committed_end) continue;
-    CommittedEnd theirs{(*answer)->last, *(*answer)->committed_end};
+    CommittedEnd theirs{other.node, (*answer)->last, *(*answer)->committed_end};
     const LogIndex index = theirs.last.index;
     if (index < first || index >= end) continue;
     for (const LogIndex at : {index, index + 1}) {
@@ -246,8 +246,10 @@ Result<bool> Salvage::is_proven(Task& task, const ReplicaId& other, EntryId entr
     return entry.term == later.term && entry.index <= later.index;
   };
   if (proves(after_gap_)) return true;
-  if (std::ranges::none_of(TRY(committed_ends(task)), proves, &CommittedEnd::last)) return false;
-  witness_ = other.node;
+  const std::vector<CommittedEnd> ends = TRY(committed_ends(task));
+  const auto proof = std::ranges::find_if(ends, proves, &CommittedEnd::last);
+  if (proof == ends.end()) return false;
+  witnesses_.insert(proof->of.value);
   return true;
 }
 
@@ -308,7 +310,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
 
 Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogIndex end) {
   std::vector<Entry> all;
-  witness_.reset();
+  witnesses_.clear();
   for (ByteCount bytes = 0; first < end && bytes < 1_MiB && all.size() < kSalvagedEntriesMax;) {
     std::vector<Entry> entries = TRY(read_anywhere(task, first, end));
     // The first intact header from here on may prove another replica's entries.
@@ -327,11 +329,11 @@ Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogI
 
 // An election that leaves a replica out writes nothing into the log, so a hole can hide it.
 std::optional<std::string> Salvage::doubt_about_intact() const {
-  if (!witness_) return std::nullopt;
+  if (witnesses_.empty()) return std::nullopt;
   return fmt::format(
       "only broker {} confirms them, so they are wrong if it has missed an earlier unclean "
       "election",
-      witness_->value);
+      fmt::join(witnesses_, " or "));
 }
 
 // Unknown terms count as that of the next entry. With a lower one, a follower's uncommitted entry
@@ -363,7 +365,7 @@ Result<LogGap> Salvage::find_whole_gap(Task& task, LogIndex first) {
 Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
   LogGap gap = TRY(find_whole_gap(task, first));
   const std::vector<CommittedEnd> ends = TRY(committed_ends(task));
-  for (const auto& [last, next_offset] : ends) {
+  for (const auto& [of, last, next_offset] : ends) {
     if (last.index < first || last.index >= gap.end || last.term > gap.term) continue;
     if (last.index + 1 < gap.end)
       gap.next_offset = std::max(gap.base_offset, std::min(next_offset, gap.next_offset));

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -75,6 +76,7 @@ class Salvage {
   };
 
   struct CommittedEnd {
+    BrokerId of;
     EntryId last;
     Offset next_offset;  ///< kNoOffset if it is unknown.
   };
@@ -104,7 +106,7 @@ class Salvage {
   std::map<ReplicaId, std::vector<Entry>> copies_;
   Offset forgotten_below_;
   EntryId after_gap_;  ///< The first entry with an intact header that find_whole_gap() last met.
-  std::optional<BrokerId> witness_;  ///< Only its commit point has proven an entry.
+  std::set<int32_t> witnesses_;  ///< Only the commit point of one of these has proven an entry.
   /// The result of committed_ends(), by the end of the hole.
   std::map<LogIndex, std::vector<CommittedEnd>> committed_ends_;
 };

@@ -111,6 +111,7 @@ class GivingUp {
   PartitionState& p_;
   Salvage& salvage_;
   std::vector<std::string> losses_;
+  std::set<std::string> doubts_;        ///< Each is reported once, so that it displaces no loss.
   bool has_thinned_ = false;            ///< A compacted copy has been reported.
   std::optional<SavedState> furthest_;  ///< The latest state that another replica has sent.
   bool others_are_plain_ = true;        ///< None of their states has a trace of a transaction.
@@ -273,10 +274,10 @@ Result<> GivingUp::fill_first_hole() {
         fmt::format("from offset {} on, some records survive only as a compacted copy, so a key "
                     "may return to an earlier value",
                     thinned->meta.base_offset.value));
-  if (const auto doubt = salvage_.doubt_about_intact(); doubt && !intact.empty())
-    report(fmt::format("entries {} to {}, which begin at offset {}, are kept, but {}", first.value,
-                       intact.back().meta.index.value, intact.front().meta.base_offset.value,
-                       *doubt));
+  if (const auto doubt = salvage_.doubt_about_intact();
+      doubt && !intact.empty() && doubts_.insert(*doubt).second)
+    report(fmt::format("entries from {} on, which begin at offset {}, are kept, but {}",
+                       first.value, intact.front().meta.base_offset.value, *doubt));
   if (!intact.empty()) return salvage_.fill(task_, intact);
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());

@@ -13,6 +13,7 @@
 #include "mirror/support/sites.h"
 #include "partition/mirror/mirroring.h"
 #include "protocol/messages/delete_records.h"
+#include "sim/kafka/aimed/node_strikes.h"
 #include "sim/world/sim_net.h"
 
 namespace taffrail::admin {
@@ -244,6 +245,32 @@ TEST_F(MirrorMistakes, OffsetsStayUnlessTheSourceHasDeletedJustThem) {
     EXPECT_TRUE(client::Admin(d.east).delete_topic(d.task, "t", d.soon()));
     for (int i = 0; i < 3; ++i) d.pass_rounds();
     EXPECT_EQ(d.offsets(), 1U);
+  });
+}
+
+TEST_F(MirrorMistakes, AQueueStaysWhenItsSourceHasLostAPartition) {
+  act([](Desk& d) {
+    d.begin();
+    d.commit(d.east, 1);
+    EXPECT_EQ(d.set(d.west, {Resource::kBroker, ""}, "taffrail.mirror.interval.ms", "1000"), "ok");
+  });
+  const sim::NodeId east = sites.east.broker(0);
+  sim::DiskImage older =
+      sim::copy_of(sites.world.disk(east), sites.world.stream(sim::StreamKind::kWorkload));
+  act([](Desk& d) {
+    EXPECT_TRUE(client::Admin(d.east).grow_topic(d.task, "t", 2, d.soon()));
+    d.pass_rounds();
+    EXPECT_TRUE(client::QueueAdmin(d.east).set_offsets(
+        d.task, "q", {{{"t", 0}, Offset(1)}, {{"t", 1}, Offset(0)}}, d.soon()));
+    d.pass_rounds();
+    EXPECT_EQ(d.queues("q"), 2U);
+  });
+  sites.world.power_cut(east);
+  sites.world.disk(east).image() = std::move(older);
+  sites.world.restart(east);
+  act([](Desk& d) {
+    d.pass_rounds();
+    EXPECT_EQ(d.queues("q"), 2U);
   });
 }
 

@@ -342,8 +342,10 @@ void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
                             check.last ? Offset(check.last->base_offset) : end - 1);
   if (verdict.start < end && !is_proven && has_lost_sight_of_source(*partition)) {
     const std::string doubt = fmt::format(
-        "the source has records below offset {} that cannot be compared with the empty copy",
-        end.value);
+        "the source has records at offsets {} to {} that cannot be compared with the empty copy. "
+        "Do not accept the gap if the source has lost records or got older disks back, because "
+        "that skips them",
+        verdict.start.value, std::min(verdict.end, end).value - 1);
     copy.set_stop(broker_, MirrorStop::kMissedRecords, doubt);
     return give_back(check.copy, doubt);
   }

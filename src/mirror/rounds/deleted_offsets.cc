@@ -99,8 +99,9 @@ const Round::Copy* Round::find_if_lacking(const SourceGroups& groups,
   if (found == copies_.end()) return nullptr;
   const Copy& copy = found->second;
   if (copy.topic.id != topic->id || !copy.owns_offsets || !copy.has_arrived) return nullptr;
-  // A source that has lost the partition has not deleted its offsets.
-  if (held.key.partition >= std::ssize(*copy.ends)) return nullptr;
+  // A source that has lost a partition has not deleted its offsets. A topic's queues go together.
+  const int64_t last = held.is_queue ? std::ssize(topic->partitions) - 1 : held.key.partition;
+  if (last >= std::ssize(*copy.ends)) return nullptr;
   const auto source = groups.find(held.group);
   if (source == groups.end()) return &copy;
   const SourceGroup& there = source->second;

@@ -328,4 +328,17 @@ Result<> Checkpointer::checkpoint(Task& task) {
   return {};
 }
 
+// A caller joins only a hold that began after its call, so that no hold is prolonged for ever.
+Result<std::shared_ptr<Mutex::Lock>> Checkpointer::share_files(Task& task) {
+  constexpr int kSharersMax = 16;
+  const uint64_t called_after = times_shared_;
+  const Mutex::Lock next = TRY(next_sharer_.lock(task));
+  if (times_shared_ != called_after && !shared_.expired() && shared_.use_count() < kSharersMax)
+    return shared_.lock();
+  auto held = std::make_shared<Mutex::Lock>(TRY(files_.lock(task)));
+  shared_ = held;
+  ++times_shared_;
+  return held;
+}
+
 }  // namespace taffrail

@@ -51,6 +51,9 @@ class Checkpointer {
   /// Hold this while you change a log's files: it protects the files and segment lists of all logs
   /// of the store against a second writer, across its waits for the disk.
   Result<Mutex::Lock> lock_files(Task& task) { return files_.lock(task); }
+  /// As lock_files(), but callers that wait at the same time get the lock together, so that their
+  /// syncs overlap. Each may only replace a snapshot, and holds SnapshotFile::lock() for it.
+  Result<std::shared_ptr<Mutex::Lock>> share_files(Task& task);
   bool files_are_locked() const { return files_.is_held(); }
 
   /// Removes the file of a segment that no list holds any more. A large file is truncated in steps
@@ -97,6 +100,9 @@ class Checkpointer {
   std::deque<Removed> removed_;
   bool removing_ = false;
   Mutex files_;
+  Mutex next_sharer_;  ///< Held by the one caller of share_files() that waits for files_.
+  std::weak_ptr<Mutex::Lock> shared_;
+  uint64_t times_shared_ = 0;
   WaitQueue work_;
   Scope scope_;
 };

@@ -7,6 +7,7 @@
 
 #include "base/entry.h"
 #include "runtime/disk.h"
+#include "runtime/sync.h"
 
 namespace taffrail {
 
@@ -40,13 +41,16 @@ class SnapshotFile {
   /// Has the snapshot treated as damaged, because its owner cannot use it as it is.
   void outdate() { damaged_ = true; }
   bool damaged() const { return damaged_; }
-  /// Replaces the file durably. Requires Checkpointer::lock_files(). Errors: kIo, kNoSpace.
+  Result<Mutex::Lock> lock(Task& task) { return writing_.lock(task); }
+  /// Replaces the file durably. Requires Checkpointer::lock_files() or share_files().
+  /// Errors: kIo, kNoSpace.
   Result<> write(Task& task, const Snapshot& snapshot, LogFrames& frames);
 
  private:
   LogHome& home_;
   std::optional<EntryId> id_;
   bool damaged_ = false;
+  Mutex writing_;
 };
 
 }  // namespace taffrail

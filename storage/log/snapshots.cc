@@ -16,7 +16,8 @@ const NoteKind kNoteLogReset("log.reset");
 }  // namespace
 
 Result<> Log::save_snapshot(Task& task, Snapshot snapshot) {
-  const auto lock = TRY(store_.checkpointer().lock_files(task));
+  const auto own = TRY(snapshot_.lock(task));
+  const auto lock = TRY(store_.checkpointer().share_files(task));
   if (snapshot_.id() &&
       snapshot.last.index < (snapshot_.damaged() ? prefix().index : snapshot_.id()->index + 1))
     return {};

@@ -14,8 +14,6 @@ const NoteKind kNotePlanCompaction("partition.plan_compaction");
 const NoteKind kNoteCompact("partition.compact");
 const NoteKind kNoteForget("partition.forget_tombstones");
 
-constexpr Duration kLongPass = 1_s;
-
 /// A copy of the ranges: a snapshot may replace the table during a pass.
 std::function<bool(ProducerId, Offset)> aborted_lookup(const AbortedRanges& ranges) {
   std::map<std::pair<ProducerId, Offset>, Offset> first_by_marker;
@@ -77,9 +75,8 @@ void Compaction::run(Task& task) {
   int64_t rest = 1;  // In checks. A pass that failed for lack of space will likely fail again.
   for (Instant checked = p_.runtime.now(); has_work();) {
     Result<> done;
-    if (const auto wanted = std::exchange(wanted_, {}))
-      // Another replica has compacted that far, so no clearance is needed. Nothing counts as old.
-      if (*wanted > p_.log.prefix().index) done = compact_through(task, *wanted, WallTime{});
+    if (const auto wanted = std::exchange(wanted_, {}); wanted && *wanted > p_.log.prefix().index)
+      done = compact_through(task, *wanted, std::nullopt);
     const Duration interval = Duration::from_ms((check_interval().ms() + 1) / 2);
     if (p_.runtime.now() >= checked + interval * rest) {
       if (done && p_.config.compacts()) done = check(task);
@@ -224,8 +221,11 @@ bool Compaction::is_awaited_by_members(LogIndex through) {
   return awaited;
 }
 
+// A pass for the repair of another replica is not `cleared`, because that replica has compacted as
+// far. Nothing then counts as old.
 // Errors: kBusy if the log cannot be compacted that far now; those of a pass.
-Result<> Compaction::compact_through(Task& task, LogIndex through, WallTime cleared) {
+Result<> Compaction::compact_through(Task& task, LogIndex through,
+                                     std::optional<WallTime> cleared) {
   const bool by_config = p_.config.compacts();
   do {
     const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task));
@@ -245,7 +245,7 @@ Result<> Compaction::compact_through(Task& task, LogIndex through, WallTime clea
   return {};
 }
 
-Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
+Result<> Compaction::run_pass(Task& task, LogIndex through, std::optional<WallTime> cleared,
                               CompactedWriter& writer) {
   const Instant began = p_.runtime.now();
   const auto beginning = [this] {
@@ -264,17 +264,15 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
                       .map_bytes = p_.options.compaction_bytes,
                       .unpacking = p_.codec_limits(),
                       .bytes_per_second = p_.config.cleaner_bytes_per_second,
-                      .cleared = cleared,
+                      .cleared = cleared.value_or(WallTime{}),
                       .stamp = [this] { return p_.options.clearances->stamp(); }};
   plan.is_sparse = p_.mirroring.may_have_fillers(p_.log.prefix_offset());
   if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
   TRY(p_.snapshots.save_through(task, pass.last.index));
-  // The cluster may have paused deletion during a long pass.
-  if (p_.config.compacts() && p_.runtime.now() - began > kLongPass &&
-      p_.options.clearances->obtain(task).value_or(Clearance{}).is_paused)
-    return fail(Errc::kBusy);
+  // The cluster may have paused deletion during the pass.
+  if (cleared) TRY(p_.options.clearances->obtain_to_delete(task));
   if (beginning() != before) return fail(Errc::kBusy);
 
   const ByteCount size_before = p_.log.size_bytes();

@@ -59,8 +59,9 @@ class Compaction {
   bool is_due(WallTime time) const;
   Result<WallTime> obtain_clearance(Task& task);
   bool is_awaited_by_members(LogIndex through);
-  Result<> compact_through(Task& task, LogIndex through, WallTime cleared);
-  Result<> run_pass(Task& task, LogIndex through, WallTime cleared, CompactedWriter& writer);
+  Result<> compact_through(Task& task, LogIndex through, std::optional<WallTime> cleared);
+  Result<> run_pass(Task& task, LogIndex through, std::optional<WallTime> cleared,
+                    CompactedWriter& writer);
   void drop_aborted_ranges(Offset clean_point);
 
   PartitionState& p_;

@@ -43,6 +43,16 @@ size_t space_for(const std::vector<KeyValue>& records, size_t i) {
   return stored_size(records[i]) + (needs_next(records, i) ? stored_size(records[i + 1]) : 0);
 }
 
+// The removal of members is a run of tombstones and the new epoch. It begins a batch unless it
+// fits.
+size_t space_after(const std::vector<KeyValue>& records, size_t i) {
+  if (!records[i].second) return space_for(records, i + 1);
+  size_t bytes = 0;
+  do bytes += stored_size(records[++i]);
+  while (!records[i].second && i + 1 < records.size());
+  return bytes;
+}
+
 Result<> check_batch_size(size_t size, int32_t max_message_bytes) {
   if (size <= static_cast<size_t>(max_message_bytes)) return {};
   return fail(Errc::kTooLarge, fmt::format("{} bytes exceed the topic's max.message.bytes", size));
@@ -118,7 +128,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     bytes += stored_size(records[i]);
     batch.add(now_ms, key.view(), value ? std::optional<ByteView>(value->view()) : std::nullopt);
     if (needs_next(records, i)) continue;
-    if (i + 1 < records.size() && bytes + space_for(records, i + 1) <= kBatchBytes) continue;
+    if (i + 1 < records.size() && bytes + space_after(records, i) <= kBatchBytes) continue;
     const Faulty<Appended> appended = partition_.append(batch.finish(), Acks::kAll, true);
     if (!appended) {
       runtime_.note(kNoteAppendFailed, [&](Note& note) {

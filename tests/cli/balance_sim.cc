@@ -53,6 +53,15 @@ TEST(ClusterBalance, ShowsThePlanWhileStoppedAndWaitsForItsEnd) {
   EXPECT_EQ(t.cluster.node(3)->partitions().size(), 9u);
 }
 
+TEST(ClusterDrain, IsRefusedForTheLastBroker) {
+  Terminal t(5, 2);
+  t.ok({"topic", "create", "orders", "-p", "2", "-r", "2"});
+  t.ok({"cluster", "drain", "1"});
+  EXPECT_THAT(t.type({"cluster", "drain", "2"}).error, HasSubstr("Undo another drain first"));
+  t.ok({"cluster", "drain", "1", "--undo"});
+  t.ok({"cluster", "drain", "2"});
+}
+
 TEST(ClusterBalance, HealthNotesThatAFullDiskBlocksIt) {
   Terminal t(3, [](sim::World&) { return growing_cluster(INT16_MAX); });
   t.ok({"cluster", "drain", "4"});

@@ -10,11 +10,32 @@
 #include "controller/roles.h"
 
 namespace taffrail {
+namespace {
+
+// A drain waits until the broker leads no partition that has another replica.
+std::optional<std::string> why_it_cannot_drain(const ClusterImage& after, BrokerId broker) {
+  for (const auto& [id, record] : after.brokers())
+    if (takes_replicas(after, id)) return std::nullopt;
+  for (const auto& [id, topic] : after.topics())
+    for (const PartitionRecord& partition : topic.partitions)
+      if (partition.replicas.size() > 1 &&
+          std::ranges::count(partition.replicas, broker, &ReplicaId::node) > 0)
+        return fmt::format(
+            "Broker {} cannot be drained, because all other brokers are drained or decommissioned, "
+            "and none would take its leaderships. Undo another drain first: "
+            "`taffrail cluster drain ID --undo`.",
+            broker.value);
+  return std::nullopt;
+}
+
+}  // namespace
 
 std::optional<std::string> why_it_cannot_retire(const ClusterImage& image, BrokerId broker,
                                                 const ConfigMap& configs) {
   ClusterImage after = image;
   CHECK(after.apply(SetBrokerConfigs{broker, configs}, LogIndex(0)));
+  if (retirement_of(after, broker) == Retirement::kLeaders && takes_replicas(image, broker))
+    return why_it_cannot_drain(after, broker);
   if (retirement_of(after, broker) != Retirement::kReplicas ||
       retirement_of(image, broker) == Retirement::kReplicas)
     return std::nullopt;

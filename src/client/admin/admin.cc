@@ -52,6 +52,8 @@ Result<> Admin::elect(Task& task, const TopicPartition& of, int8_t type, Instant
   request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
   request.topic_partitions.emplace().push_back({of.topic, {of.partition}, {}});
   const auto answer = TRY(cluster_.call_any(task, request, deadline));
+  if (answer.error_code != ErrorCode::kNone)
+    return std::unexpected(kafka_error(answer.error_code, of.text()));
   if (answer.replica_election_results.size() != 1 ||
       answer.replica_election_results[0].partition_result.size() != 1)
     return mismatched_response("ElectLeaders");

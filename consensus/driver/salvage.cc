@@ -115,8 +115,9 @@ Result<std::vector<Entry>> read_compacted_copies(Task& task, RaftGroupState& g,
     for (Entry& entry : run->entries) {
       if (entry.meta.index < first) continue;
       const Result<BatchView> batch = BatchView::parse(entry.payload);
-      if (entry.meta.index != first + std::ssize(copies) || entry.meta.index >= end || !batch ||
-          batch->record_count() == 0)
+      const bool is_copy =
+          entry.meta.kind == EntryKind::kNoop || (batch && batch->record_count() > 0);
+      if (entry.meta.index != first + std::ssize(copies) || entry.meta.index >= end || !is_copy)
         return copies;
       copies.push_back(std::move(entry));
     }

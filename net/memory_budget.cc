@@ -38,18 +38,18 @@ struct MemoryBudget::Claim {
   Event granted;
 };
 
-void MemoryBudget::count_answers(Holder& holder, ByteCount answers, bool takes_answers) {
-  answers_[holder.takes_answers_ ? kProven : kUnproven] -= holder.answers_;
+void MemoryBudget::count_answers(Holder& holder, ByteCount answers, Kind kind) {
+  answers_[holder.kind_] -= holder.answers_;
   holder.answers_ = answers;
-  holder.takes_answers_ = takes_answers;
-  answers_[takes_answers ? kProven : kUnproven] += answers;
+  holder.kind_ = kind;
+  answers_[kind] += answers;
 }
 
-void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool takes_answers,
+void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, Kind kind,
                         ByteCount parked) {
-  const bool shrinks = bytes < holder.held_ || answers < holder.answers_ ||
-                       takes_answers != holder.takes_answers_ || parked > holder.parked_;
-  count_answers(holder, answers, takes_answers);
+  const bool shrinks = bytes < holder.held_ || answers < holder.answers_ || kind != holder.kind_ ||
+                       parked > holder.parked_;
+  count_answers(holder, answers, kind);
   if (bytes == holder.held_ && parked == holder.parked_ && !shrinks) return;
   if (holder.moves()) --moving_;
   used_ += bytes - holder.held_;
@@ -109,7 +109,7 @@ void MemoryBudget::wake_who_can_go_on() {
     went_on_[kReading] = runtime_.now();
     wake(waiter);
   }
-  for (const Kind kind : {kProven, kTelling, kUnproven})
+  for (const Kind kind : {kProven, kTelling, kUnproven, kSlow})
     while (!claims_[kind].empty() && left_for(kind) > 0) {
       Claim& claim = *claims_[kind].front();
       claims_[kind].pop_front();
@@ -179,8 +179,9 @@ void MemoryBudget::Reservation::shrink_to(ByteCount bytes) {
   budget_->wake_who_can_go_on();
 }
 
+// Responses leave an eighth to requests, even if their readers turn slow.
 ByteCount MemoryBudget::share_of(Kind kind) const {
-  return kind == kUnproven ? limit_ / 2 : kind == kTelling ? limit_ / 4 * 3 : limit_;
+  return limit_ / 8 * (kind == kProven ? 7 : kind == kTelling ? 6 : kind == kUnproven ? 4 : 3);
 }
 
 // A share of the limit is reserved for responses: a stream of requests could otherwise keep the
@@ -194,7 +195,7 @@ ByteCount MemoryBudget::left_for(Kind kind) const {
 }
 
 MemoryBudget::Reservation MemoryBudget::grant(Space wanted) {
-  const ByteCount bytes = std::min(wanted.most, std::max(wanted.least, left_for(wanted.kind)));
+  const ByteCount bytes = std::min(wanted.most, std::max(wanted.least, left_for(wanted.kind) / 2));
   used_ += bytes;
   answers_[wanted.kind] += bytes;
   ++reservations_;
@@ -204,6 +205,14 @@ MemoryBudget::Reservation MemoryBudget::grant(Space wanted) {
 std::optional<MemoryBudget::Reservation> MemoryBudget::try_reserve(Space wanted) {
   if (!claims_[wanted.kind].empty() || left_for(wanted.kind) == 0) return std::nullopt;
   return grant(wanted);
+}
+
+std::optional<MemoryBudget::Reservation> MemoryBudget::try_reserve_records(Space wanted,
+                                                                           ByteCount about) {
+  std::optional<Reservation> own = try_reserve(wanted);
+  if (own || about <= kFree || about > limit_ / 32) return own;
+  const ByteCount bytes = std::min(wanted.most, std::max(wanted.least, about));
+  return try_reserve({bytes, bytes, kTelling});
 }
 
 Result<MemoryBudget::Reservation> MemoryBudget::reserve(Task& task, Space wanted,

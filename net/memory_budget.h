@@ -29,6 +29,10 @@ namespace taffrail {
 /// those that never read cannot starve the rest. They share another quarter for cluster metadata,
 /// which every client needs. Some memory is always left for responses, even beside a running
 /// request of 100 MiB.
+///
+/// A slow reader holds its memory for long. So no response gets more than half of what is left, a
+/// reader that is known to be slow gets what it takes in a second, and few records may come from
+/// the share of the metadata.
 class MemoryBudget {
  public:
   static constexpr ByteCount kFree = 4_KiB;  ///< Bytes that each connection may always read.
@@ -36,6 +40,11 @@ class MemoryBudget {
   static constexpr ByteCount kGrantMin = 64_KiB;
   /// At most this many responses wait for memory: each takes a fiber.
   static constexpr size_t kClaimsMax = 256;
+
+  /// The wait queues: responses to clients not yet seen to read, cluster metadata for such clients,
+  /// responses to clients known to read, and to read slowly, and connections that want to read
+  /// more.
+  enum Kind : size_t { kUnproven, kTelling, kProven, kSlow, kReading, kKinds };
 
   class Holder {
    public:
@@ -53,26 +62,29 @@ class MemoryBudget {
     ByteCount held_ = 0;
     ByteCount parked_ = 0;   ///< The share of held_ that stays for as long as a client likes.
     ByteCount answers_ = 0;  ///< The share of held_ in responses.
-    bool takes_answers_ = false;
+    Kind kind_ = kUnproven;
     bool waits_ = false;
     uint64_t place_ = 0;  ///< Among the holders; 0: it never held anything.
   };
 
-  /// The wait queues: responses to clients not yet seen to read, cluster metadata for such clients,
-  /// responses to clients known to read, and connections that want to read more.
-  enum Kind : size_t { kUnproven, kTelling, kProven, kReading, kKinds };
   /// A response's memory demand: up to `most` bytes, and at least `least`.
   struct Space {
     ByteCount most;
     ByteCount least;
     Kind kind;
   };
-  /// `takes_answers`: the peer has been seen to.
-  static Space records(ByteCount most, bool takes_answers) {
-    return {most, std::min(most, kGrantMin), takes_answers ? kProven : kUnproven};
+  /// How a connection has taken its responses so far.
+  struct Reader {
+    bool takes_answers = false;  ///< It has accepted more than the kernel can buffer.
+    ByteCount slow_bytes = 0;    ///< If it is slow: about what it takes in a second.
+    Kind kind() const { return slow_bytes > 0 ? kSlow : takes_answers ? kProven : kUnproven; }
+  };
+  static Space records(ByteCount most, const Reader& reader) {
+    if (reader.slow_bytes > 0) most = std::min(most, reader.slow_bytes);
+    return {most, std::min(most, kGrantMin), reader.kind()};
   }
-  static Space for_metadata(ByteCount size, bool takes_answers) {
-    return {size, size, takes_answers ? kProven : kTelling};
+  static Space for_metadata(ByteCount size, const Reader& reader) {
+    return {size, size, reader.kind() == kProven ? kProven : kTelling};
   }
 
   /// Bytes that were set aside for an answer; given back with its end, when the connection that
@@ -108,7 +120,7 @@ class MemoryBudget {
 
   /// Sets the bytes that `holder` holds; `answers` of them are unsent responses, and `parked` of
   /// them stay for as long as a client likes.
-  void hold(Holder& holder, ByteCount bytes, ByteCount answers = 0, bool takes_answers = false,
+  void hold(Holder& holder, ByteCount bytes, ByteCount answers = 0, Kind kind = kUnproven,
             ByteCount parked = 0);
   /// `holder` has read a whole request, and has counted it.
   void has_read(const Holder& holder);
@@ -125,6 +137,9 @@ class MemoryBudget {
   Result<Reservation> reserve(Task& task, Space wanted, Instant deadline);
   /// Reserves only if memory is free now and no other response waits for it.
   std::optional<Reservation> try_reserve(Space wanted);
+  /// try_reserve() for records, of which there are `about` so many bytes. If they are few, they
+  /// need not wait behind large responses.
+  std::optional<Reservation> try_reserve_records(Space wanted, ByteCount about);
   /// Wakes `holder`, if it waits, for a reason other than memory.
   void nudge(const Holder& holder);
   ByteCount used() const { return used_; }
@@ -138,7 +153,7 @@ class MemoryBudget {
   struct Claim;
   ByteCount share_of(Kind kind) const;
   ByteCount left_for(Kind kind) const;
-  void count_answers(Holder& holder, ByteCount answers, bool takes_answers);
+  void count_answers(Holder& holder, ByteCount answers, Kind kind);
   Reservation grant(Space wanted);
   bool cut_off_the_slow(ByteCount goal, const Holder* spared);
   void wake(Waiter& waiter);

@@ -44,11 +44,12 @@ Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {
   back.reason = hello ? refusal(*hello) : hello.error().message;
   if (hello) lane_ = hello->lane;
   if (lane_ && back.reason.empty()) back.reason = admit_lane(*hello);
+  if (back.reason.empty()) back.reason = context_.check_position(hello->from, offer.seen);
   const bool welcome = back.reason.empty();
   back.kind = welcome ? GreetingKind::kWelcome : GreetingKind::kRefusal;
   const bool is_link = welcome && hello->meant != kNoBroker && !lane_;
   const bool offers_lanes = is_link && context_.options.offers_lanes && hello->from.shards > 1;
-  if (welcome) back.reason = context_.offer(offers_lanes ? id_ : 0);
+  if (welcome) back.reason = context_.offer(hello->from.replica, offers_lanes ? id_ : 0);
   if (hello && !lane_ &&
       (hello->meant == context_.self.replica.node || (hello->meant == kNoBroker && !welcome))) {
     PeerIdentity met = hello->from;

@@ -48,20 +48,23 @@ std::string read_until_broken(Task& task, Runtime& runtime, const PeerOptions& o
                               PeerStream& stream,
                               const std::function<Result<>(const Slice&)>& on_frame) {
   int quiet_rounds = 0;
+  uint64_t taken = 0;
   for (;;) {
     const uint64_t received = stream.received();
     const Result<Slice> frame = stream.read(task, runtime.now() + options.stall_max / 2);
     if (frame) {
       quiet_rounds = 0;
-      const Result<> taken = on_frame(*frame);
-      if (!taken) return taken.error().text();
+      if (const Result<> used = on_frame(*frame); !used) return used.error().text();
       continue;
     }
     if (frame.error().code != Errc::kTimedOut)
       return stream.closed() ? stream.why() : frame.error().text();
+    // The ping of the last round may still lie behind megabytes in the transport.
+    const uint64_t before = std::exchange(taken, stream.taken());
+    const bool is_draining = quiet_rounds > 0 && taken >= before + Connection::kProgressBytes;
     // While bytes are queued the writer detects stalls, and a response may be delayed by them.
     // A large answer may take long to be whole.
-    if (stream.queued() > 0 || stream.received() > received)
+    if (stream.queued() > 0 || stream.received() > received || is_draining)
       quiet_rounds = 0;
     else if (++quiet_rounds >= 2)
       return fmt::format("nothing was received for {} ms", options.stall_max.ms());
@@ -82,8 +85,17 @@ std::string PeerContext::forbids(const PeerStream& stream) const {
   return "the secret that this link has proved was removed";
 }
 
-std::string PeerContext::offer(uint64_t link) const {
-  return encode_offer({options.piece_bytes > 0, advertised, link, restore_id});
+std::string PeerContext::offer(const ReplicaId& to, uint64_t link) const {
+  return encode_offer({options.piece_bytes > 0, advertised, link, restore_id,
+                       peers.position_of ? peers.position_of(to) : SeenPosition{}});
+}
+
+std::string PeerContext::check_position(const PeerIdentity& by, const SeenPosition& seen) const {
+  if (!peers.on_position_seen || by.cluster != self.cluster ||
+      peers.on_position_seen(by.replica.node, seen))
+    return {};
+  return fmt::format("node {} has gone back in time, and first has to record that",
+                     self.replica.node.value);
 }
 
 void PeerContext::meet(const PeerIdentity& who, const Endpoint& at) const {
@@ -97,7 +109,7 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   hello.from = context.self;
   hello.meant = meant;
   hello.summed = context.options.sums;
-  hello.reason = context.offer();
+  hello.reason = context.offer({meant, {}});
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
   // The secret may have changed while we waited.
@@ -122,6 +134,10 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   stream->restore_id = offer.restore_id;
   if (std::string why = context.forbids(*stream); !why.empty())
     return fail(Errc::kRefused, std::move(why));
+  // A single call may have reached the original of a restored cluster.
+  if (meant != kNoBroker)
+    if (std::string why = context.check_position(back.from, offer.seen); !why.empty())
+      return fail(Errc::kRefused, std::move(why));
   welcome = {back.from, offer.link};
   stream->trust(offer.takes_pieces, back.summed);
   return stream;

@@ -13,39 +13,7 @@ namespace taffrail {
 
 namespace {
 
-// A link is given up if one write takes longer than stall_max.
 constexpr size_t kPeerWriteMax = 1_MiB;
-constexpr size_t kPeerWriteMin = 16_KiB;
-
-// Returns at most `max` bytes of `chain` from its part `next` on, and leaves the rest there.
-Chain take_front(Chain& chain, size_t& next, size_t max) {
-  Chain front;
-  for (; next < chain.size() && chain[next].size() <= max; ++next) {
-    max -= chain[next].size();
-    front.push_back(std::move(chain[next]));
-  }
-  if (next < chain.size() && max > 0) {
-    front.push_back(chain[next].sub(0, max));
-    chain[next] = chain[next].sub(max, chain[next].size() - max);
-  }
-  return front;
-}
-
-// A write shows no progress until it ends, so a large one makes a slow link look stalled. `step`
-// therefore follows what the link takes in a small part of `stall_max`.
-Result<> write_in_steps(Task& task, Runtime& runtime, Connection& socket, Chain& chain,
-                        Duration stall_max, size_t& step) {
-  size_t left = 0;
-  for (const Slice& part : chain) left += part.size();
-  for (size_t next = 0;;) {
-    const Instant began = runtime.now();
-    if (left <= step) return socket.write(task, std::span(chain).subspan(next), began + stall_max);
-    TRY(socket.write(task, take_front(chain, next, step), began + stall_max));
-    left -= step;
-    const bool was_quick = runtime.now() - began < stall_max / 16;
-    step = std::clamp(was_quick ? step * 2 : step / 2, kPeerWriteMin, kPeerWriteMax);
-  }
-}
 constexpr size_t kGatherMax = 64_KiB;
 // An idle link keeps the memory in which it has gathered up to so many bytes.
 constexpr size_t kGatherKept = 2_KiB;
@@ -319,15 +287,14 @@ void PeerStream::advance(ByteCount bytes) {
 }
 
 void PeerStream::write_queued(Task& task) {
-  size_t step = kPeerWriteMin;
+  socket_->limit_stalls(options_.stall_max);
   while (!closed_) {
     if (flow_->written == accepted_) {
       if (!to_write_.wait(task)) return;
       continue;
     }
-    auto [chain, bytes] = next_write();
-    const Result<> written =
-        write_in_steps(task, runtime_, *socket_, chain, options_.stall_max, step);
+    const auto [chain, bytes] = next_write();
+    const Result<> written = socket_->write(task, chain);
     if (written) {
       advance(bytes);
       continue;

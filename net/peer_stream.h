@@ -91,6 +91,8 @@ class PeerStream {
   ByteCount frame_size_max() const;
   /// Bytes read so far, including those of frames that are not whole yet.
   uint64_t received() const { return received_; }
+  /// Connection::taken_bytes().
+  uint64_t taken() const { return socket_->taken_bytes(); }
 
   /// Queues a frame. False: the queue is full, the stream is closed for it, and the frame is lost.
   bool send(PeerKind kind, Chain parts, Pacing pacing = Pacing::kNone);

@@ -51,7 +51,7 @@ bool must_have_sum(const Greeting& greeting) {
   if (greeting.kind == GreetingKind::kRefusal)
     return text.size() >= kSumWordsSize &&
            (text.starts_with(kSumsWord) || text.substr(kSumsWord.size()).starts_with(kCrcWord));
-  return std::ranges::none_of(std::array{"pieces ", " link=", " restore=", " at="},
+  return std::ranges::none_of(std::array{"pieces ", " link=", " restore=", " disk=", " at="},
                               [&](const char* word) { return text.starts_with(word); });
 }
 
@@ -187,6 +187,8 @@ std::string encode_offer(const PeerOffer& offer) {
   std::string text = offer.takes_pieces ? "pieces" : "";
   if (offer.link != 0) text += fmt::format(" link={}", offer.link);
   if (offer.restore_id != 0) text += fmt::format(" restore={}", offer.restore_id);
+  if (offer.seen.position != 0)
+    text += fmt::format(" disk={} seen={}", offer.seen.disk, offer.seen.position);
   if (!offer.at.host.empty()) text += " at=" + offer.at.text();
   return text;
 }
@@ -199,6 +201,8 @@ PeerOffer decode_offer(std::string_view text) {
     if (word == "pieces") offer.takes_pieces = true;
     if (word.starts_with("link=")) read_number_into(word.substr(5), offer.link);
     if (word.starts_with("restore=")) read_number_into(word.substr(8), offer.restore_id);
+    if (word.starts_with("disk=")) read_number_into(word.substr(5), offer.seen.disk);
+    if (word.starts_with("seen=")) read_number_into(word.substr(5), offer.seen.position);
     if (word.starts_with("at=")) offer.at = Endpoint::parse(word.substr(3)).value_or(Endpoint{});
   }
   return offer;

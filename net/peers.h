@@ -29,6 +29,13 @@ class TlsContext;
 class LaneAcceptor;
 struct LaneRoute;
 
+/// The furthest position that a node has heard from another (node/startup/position.h).
+struct SeenPosition {
+  uint64_t disk = 0;  ///< The low half of the id of that node's first disk.
+  uint64_t position = 0;
+  bool operator==(const SeenPosition&) const = default;
+};
+
 struct PeerOptions {
   /// Per link, for messages that are not paced. Past it they are dropped and the link is reset.
   ByteCount queue_max = 64_MiB;
@@ -122,6 +129,12 @@ class Peers final : public PeerChannel {
   /// decides whether that cluster is its own. `at`: where it listens; empty if its release does not
   /// say. Must not wait.
   std::function<void(const PeerIdentity& who, const Endpoint& at)> on_greeting;
+  /// Each greeting tells the other side what this returns for it. A dialler does not know the other
+  /// side's disk yet, and leaves it zero. Must not wait.
+  std::function<SeenPosition(const ReplicaId& node)> position_of;
+  /// A node of this cluster has told that in its greeting. If the result is false, no link to or
+  /// from it comes up this time. Must not wait.
+  std::function<bool(BrokerId by, const SeenPosition& seen)> on_position_seen;
   void serve(std::string name, PeerService service);
 
  private:

@@ -115,6 +115,7 @@ void Server::State::take_in(std::unique_ptr<Connection> socket) {
   ConnectionInfo info;
   info.listener = name;
   info.peer = socket->peer();
+  info.accepted_at = runtime.now();
   info.can_send_file = !options.tls;
   info.admitted = !is_protected();
   serve({std::move(socket), std::move(info), FrameBuffer(options.frame_size_max), runtime.shard()});

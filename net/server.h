@@ -58,6 +58,7 @@ struct ConnectionInfo {
   uint64_t id = 0;       ///< Counted per server.
   std::string listener;  ///< Name of the listener that accepted it ("PLAINTEXT").
   Endpoint peer;
+  Instant accepted_at = {};
   struct Certificate {
     std::string subject;  ///< As Java prints it: "CN=billing,O=Example".
     WallTime expires;     ///< The earliest expiry in its chain.
@@ -75,8 +76,7 @@ struct ConnectionInfo {
   std::string client_id;      ///< From the last request; escape before logging.
   std::string software_name;  ///< From ApiVersions 3+, else empty.
   std::string software_version;
-  /// The peer is known to read responses: it has accepted more than the kernel can buffer.
-  bool takes_answers = false;
+  MemoryBudget::Reader reader = {};
   /// Set by the handler: no new request starts before this time. Running ones continue.
   Instant muted_until = {};
   /// Added to by the handler: work that other shards did for this connection that is not yet
@@ -189,7 +189,7 @@ struct ServerOptions {
 ///
 /// A connection ends when the peer ends it, when the handler says so, at a length that is negative
 /// or past the limit, and after idle_max in which nothing is in flight and no whole request came: a
-/// request that dribbles in does not keep it, nor does a peer that takes none of its answers for as
+/// request that dribbles in does not keep it, nor does a peer that stalls a write for as
 /// long. What ends a connection against the peer's will is one log line. Requests in flight are
 /// cancelled then.
 ///

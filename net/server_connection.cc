@@ -14,8 +14,13 @@ const NoteKind kNoteHandshake("net.handshake");
 
 // The most bytes in one write, unless a single answer is larger.
 constexpr size_t kWriteMax = 4_MiB;
-// A piece of an answer has so many bytes for each second of idle_max.
-constexpr size_t kSlowestRead = 16_KiB;
+// A response gives its memory back in pieces of this size.
+constexpr size_t kAnswerPiece = 1_MiB;
+// A reader is slow if a write takes longer, and until it takes kFastBytes in that time.
+constexpr Duration kSlowWrite = 1_s;
+constexpr ByteCount kFastBytes = 16_MiB;
+// Clients give a request up after about 30 s. A write that lasts as long counts as stalled.
+constexpr Duration kWriteTimeout = 30_s;
 constexpr uint32_t kReadsPerTurn = 8;
 // A request with this much buffered is large. It is read in steps of this size, since other fibers
 // wait for each.
@@ -43,6 +48,7 @@ ServerConnection::ServerConnection(Runtime& runtime, RequestHandler& handler,
       in_(std::move(arrived.received)),
       moves_(arrived.moves),
       active_(runtime.now()) {
+  socket_->limit_stalls(options_.idle_max);
   if (info_.admitted) return;
   place_.emplace(*options_.admission, [this] {
     break_off("it stalled before its login while other connections were waiting");
@@ -159,7 +165,7 @@ void ServerConnection::account() {
   const ByteCount fibers = in_flight_ > 1 ? (in_flight_ - 1) * kFiberBytes : 0;
   options_.memory->hold(
       *this, in_flight_bytes_ + fibers + (in_.pending() > MemoryBudget::kFree ? in_.capacity() : 0),
-      answers_bytes_, info_.takes_answers,
+      answers_bytes_, info_.reader.kind(),
       parked_since() == Instant::never() ? 0 : in_flight_bytes_ + fibers);
 }
 
@@ -171,7 +177,7 @@ Instant ServerConnection::parked_since() const {
 
 Instant ServerConnection::waits_since() const {
   // New requests are no progress: the peer has not read its answers.
-  if (writing_) return write_began_;
+  if (writing_) return std::min(socket_->stalled_since(), write_began_ + kWriteTimeout);
   const bool is_sending = in_.pending() > MemoryBudget::kFree && !waits_for_memory_;
   return std::min(is_sending ? active_ : Instant::never(),
                   in_flight_bytes_ > kParkedFree ? parked_since() : Instant::never());
@@ -400,22 +406,20 @@ void ServerConnection::write_answers(Task& task) {
       // A client that pipelines behind a large response is not latency-bound, and one that has
       // never read much may read nothing. Write to these piece by piece, at low priority.
       std::optional<LowPriority> low_priority;
-      if (size >= kLowPriorityWrite && (in_flight_ > taken || !info_.takes_answers)) {
+      if (size >= kLowPriorityWrite && (in_flight_ > taken || !info_.reader.takes_answers)) {
         low_priority.emplace(task);
         runtime_.scheduler().yield(task);
       }
       write_began_ = runtime_.now();
-      const Result<> written = send(task, sending_);
+      const Result<> written = send(task);
       sending_.chain.clear();
       if (sending_.chain.capacity() > kSparesMax || !sending_.ranges.empty()) sending_ = {};
       if (!written) return fail_writing(written.error());
-      answered_ += size;
-      info_.takes_answers = answered_ >= kProven;
+      learn_pace(size);
     }
     in_flight_ -= taken;
     answers_taken_ += taken;
-    in_flight_bytes_ -= held;
-    answers_bytes_ -= size;
+    in_flight_bytes_ -= held - size;
     active_ = runtime_.now();
     account();
     sent_.notify_all();
@@ -424,41 +428,50 @@ void ServerConnection::write_answers(Task& task) {
   if (parked_since() != Instant::never()) account();
 }
 
-// The peer has idle_max for each piece.
-Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {
-  const size_t piece = kSlowestRead * std::max<size_t>(options_.idle_max.ms() / 1000, 1);
-  auto deadline = [&, left = piece,
-                   until = runtime_.now() + options_.idle_max](size_t size) mutable {
-    if (size > left) {
-      left = piece;
-      until = runtime_.now() + options_.idle_max;
-    }
-    left -= std::min(size, left);
-    return until;
-  };
+Result<> ServerConnection::send(Task& task) {
   size_t sent = 0;
   const auto write_before = [&](size_t end) -> Result<> {
-    const std::span<const Slice> chain = answers.chain;
+    const std::span<Slice> chain = sending_.chain;
     while (sent < end) {
       const size_t first = sent;
       size_t size = chain[sent++].size();
-      while (sent < end && size + chain[sent].size() <= piece) size += chain[sent++].size();
-      if (size <= piece)
-        TRY(socket_->write(task, chain.subspan(first, sent - first), deadline(size)));
-      else
-        for (size_t at = 0; at < size; at += piece)
-          TRY(socket_->write(task, chain[first].sub(at, std::min(piece, size - at)),
-                             deadline(size - at)));
+      while (sent < end && size + chain[sent].size() <= kAnswerPiece) size += chain[sent++].size();
+      const std::span<Slice> piece = chain.subspan(first, sent - first);
+      TRY(socket_->write(task, piece));
+      if (sent < chain.size()) std::ranges::fill(piece, Slice());
+      release(size);
+      if (sent < end) account();
     }
     return {};
   };
-  for (const auto& [after, range] : answers.ranges) {
+  for (const auto& [after, range] : sending_.ranges) {
     TRY(write_before(after));
-    for (size_t at = 0; at < range.size; at += piece)
-      TRY(socket_->send_file(task, *range.file, range.position + at,
-                             std::min<size_t>(piece, range.size - at), deadline(range.size - at)));
+    for (size_t at = 0; at < range.size; at += kAnswerPiece) {
+      const size_t size = std::min<size_t>(kAnswerPiece, range.size - at);
+      TRY(socket_->send_file(task, *range.file, range.position + at, size));
+      release(size);
+      account();
+    }
   }
-  return write_before(answers.chain.size());
+  return write_before(sending_.chain.size());
+}
+
+void ServerConnection::release(ByteCount sent) {
+  in_flight_bytes_ -= sent;
+  answers_bytes_ -= sent;
+}
+
+// The kernel takes some megabytes at once, so a quick write only doubles the estimate.
+void ServerConnection::learn_pace(ByteCount sent) {
+  answered_ += sent;
+  MemoryBudget::Reader& reader = info_.reader;
+  reader.takes_answers = answered_ >= kProven;
+  const Duration took = runtime_.now() - write_began_;
+  if (took > kSlowWrite)
+    reader.slow_bytes = std::max(sent * kSlowWrite.ms() / took.ms(), MemoryBudget::kGrantMin);
+  else if (took < kSlowWrite / 2 && sent * 2 > reader.slow_bytes)
+    reader.slow_bytes *= 2;
+  if (reader.slow_bytes >= kFastBytes) reader.slow_bytes = 0;
 }
 
 // Moves the answers that are due to `sending_`. Returns what they and their requests count as in

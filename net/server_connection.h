@@ -62,7 +62,9 @@ class ServerConnection final : public MemoryBudget::Holder {
   void write_answers(Task& task);
   ByteCount take_ready();
   Slot& add_slot();
-  Result<> send(Task& task, const AnswerBytes& answers);
+  Result<> send(Task& task);
+  void release(ByteCount sent);
+  void learn_pace(ByteCount sent);
   bool wants_to_move() const;
   void fail_writing(const Error& error);
   void account();

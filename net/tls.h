@@ -52,6 +52,9 @@ class TlsConnection final : public Connection {
                  Instant deadline = Instant::never()) override;
   using Connection::write;
   Result<> send_file(Task&, File&, uint64_t, uint64_t, Instant) override;
+  void limit_stalls(Duration most) override { plain_->limit_stalls(most); }
+  Instant stalled_since() const override { return plain_->stalled_since(); }
+  uint64_t taken_bytes() const override { return plain_->taken_bytes(); }
   void detach() override { plain_->detach(); }
   void close() override;
   Endpoint peer() const override { return plain_->peer(); }

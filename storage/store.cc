@@ -84,10 +84,18 @@ LogParts& Store::add_log(const PartitionKey& key) {
 Result<Log*> Store::create_log(const PartitionKey& key, Past past, int64_t joined) {
   if (logs_.contains(key)) return fail(Errc::kExists, fmt::format("log {}", key.text()));
   LogParts& parts = add_log(key);
-  const bool in_doubt = past == Past::kPossible && logs_lost_;
+  const bool in_doubt = past == Past::kPossible && (logs_lost_ || lacks_logs_);
   parts.promise.begin({{}, joined, in_doubt, {}, {}}, in_doubt, /*end_is_news=*/false);
   parts.frames.queue_creation();
   return &parts.log;
+}
+
+void Store::doubt_all() {
+  for (const auto& [key, log] : logs_) {
+    log->promise.doubt_all();
+    log->frames.queue_state();
+    log->frames.record_promise();
+  }
 }
 
 Log* Store::find_log(const PartitionKey& key) {

@@ -53,6 +53,11 @@ class Store final : private Wal::Listener {
   /// hard state. Errors: kExists. Survives once wal().wait_durable(log.last_sequence()) returned.
   /// `joined`: LogPromise::joined().
   Result<Log*> create_log(const PartitionKey& key, Past past = Past::kNone, int64_t joined = 0);
+  /// The disk has gone back in time, so every log becomes possibly_longer(), with a doubtful hard
+  /// state. That survives once all that is queued is durable.
+  void doubt_all();
+  /// While this is set, create_log() assumes that the logs which may have existed were lost.
+  void set_lacks_logs(bool lacks) { lacks_logs_ = lacks; }
   /// Null if it does not exist. The log lives until remove_log() or the store ends.
   Log* find_log(const PartitionKey& key);
   /// Returns when neither a crash nor a restart brings it back. No reader of it may be waiting.
@@ -137,6 +142,7 @@ class Store final : private Wal::Listener {
   std::map<PartitionKey, std::unique_ptr<LogParts>> logs_;
   std::vector<LogParts*> slots_;  ///< By slot; null where a log was removed.
   bool logs_lost_ = false;        ///< Damage may have taken logs that no journal lists.
+  bool lacks_logs_ = false;
   std::unique_ptr<TailCache> cache_;
   std::move_only_function<void(WalSequence)> durable_hook_;
   std::move_only_function<void(const Error&)> failed_hook_;

@@ -57,6 +57,9 @@ void RaftDoubts::begin(RaftGroupState& g, std::optional<StoredMembers> stored, E
         .about(subject::entries(g.key.text(), g.log.last_index().value + 1, INT64_MAX));
   });
   update_assignment(g);
+  if (g.log.promise().hard_state_doubtful() &&
+      g.raft.configuration().all_voters() == std::vector{driver_.self})
+    g.raft.skip_to_term(driver_.owner.least_lost_term, driver_.runtime.now(), effects);
   g.raft.begin_doubt(std::move(stored), g.log.promise().hard_state_doubtful(),
                      driver_.runtime.now(), effects);
 }

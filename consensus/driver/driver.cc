@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "consensus/driver/commit_query.h"
 #include "consensus/driver/intact.h"
 #include "consensus/driver/notes.h"
 #include "consensus/driver/state.h"
@@ -154,6 +155,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   const uint64_t seed = d.runtime.random().next();
   Raft raft(options, log.promise().hard_state(), std::move(view),
             std::max(log.committed(), log.prefix().index), seed, now);
+  raft.set_reluctant(!d.serving && key != kMetadataPartition);
   // A replica removed and re-added within one process may still have writes in flight.
   const bool durable = log.durable_index() >= log.last_index();
   if (!durable) raft.set_durable(log.durable_index());
@@ -217,6 +219,29 @@ void RaftDriver::dropped_prefix(const PartitionKey& key, LogIndex index) {
   if (!effects.empty()) state_->carry_out(*g, effects);
 }
 
+void RaftDriver::set_serving(bool serving) {
+  state_->serving = serving;
+  for (const auto& [key, group] : state_->groups)
+    group->state_->raft.set_reluctant(!serving && key != kMetadataPartition);
+}
+
+void RaftDriver::learn_commit(Task& task, const PartitionKey& key) {
+  ask_for_commit(task, *state_, key);
+}
+
+void RaftDriver::doubt_all() {
+  for (const auto& [key, group] : state_->groups) {
+    RaftGroupState& g = *group->state_;
+    if (!g.quarantine.empty()) continue;
+    // A replica that is in doubt already may have lost the entry of its stored membership.
+    const std::optional<StoredMembers> stored =
+        g.raft.doubt() ? g.raft.doubt()->stored : std::nullopt;
+    Effects effects;
+    state_->doubts.begin(g, stored, effects);
+    state_->carry_out(g, effects);
+  }
+}
+
 Result<ShardId> RaftDriver::shard_for(PeerKind kind, ByteView body, NodeShape shape) {
   ByteReader in(body);
   if (kind == PeerKind::kHeartbeat) {
@@ -246,6 +271,7 @@ Result<Chain> RaftDriver::serve(Task& task, std::string_view service, Slice body
   if (service == "entries") return state_->repairs.serve_entries(task, std::move(body));
   if (service == "compacted") return state_->snapshots.serve_compacted(task, std::move(body));
   if (service == "intact") return serve_intact_run(task, *state_, body);
+  if (service == "commit") return serve_commit(*state_, body);
   if (service == "sums") return state_->histories.serve(task, body);
   if (service == "transfer") return serve_transfer(task, *state_, std::move(body));
   if (service == "give-up") return serve_give_up(task, *state_, std::move(body));

@@ -187,6 +187,8 @@ class RaftGroup {
   /// GroupEvents::prepare_step_down(). Every planned change of leader passes here: hand_over(),
   /// step_to_members() and the "transfer" service call it just before they act.
   Result<> prepare_step_down(Urgency urgency);
+  /// Leader only: a planned change may depose this leader in favour of a shorter log (I-D10).
+  bool may_be_replaced() const;
   /// It acts at once, as with Urgency::kForced.
   void transfer_leadership(const ReplicaId& to);
   /// Leader only: transfers leadership to the most up-to-date voter whose node is `fit` and that
@@ -247,6 +249,14 @@ class RaftDriver {
   /// The front of the group's log, up to `index`, is gone.
   void dropped_prefix(const PartitionKey& key, LogIndex index);
 
+  /// While this is false, the replicas of partitions avoid leading (Raft::set_reluctant).
+  void set_serving(bool serving);
+  /// Asks the other members how much of this replica's log they have committed, for a group that
+  /// has no leader to say so.
+  void learn_commit(Task& task, const PartitionKey& key);
+  /// Puts all open replicas in doubt, after Store::doubt_all().
+  void doubt_all();
+
   /// Which shard of a node a kRaft or kHeartbeat message is for. Errors: kCorrupt.
   static Result<ShardId> shard_for(PeerKind kind, ByteView body, NodeShape shape);
   /// From Peers, for the kRaft and kHeartbeat messages of this shard.
@@ -255,8 +265,9 @@ class RaftDriver {
   /// From Peers: the node sends nothing until it dials again. last_heard() forgets it.
   void on_sender_gone(BrokerId node);
   /// Answers the calls of other drivers, each on the shard of its group: kServices.
-  static constexpr std::array<std::string_view, 8> kServices{
-      "snapshot", "compacted", "entries", "transfer", "give-up", "log-end", "sums", "intact"};
+  static constexpr std::array<std::string_view, 9> kServices{"snapshot", "compacted", "entries",
+                                                             "transfer", "give-up",   "log-end",
+                                                             "sums",     "intact",    "commit"};
   static Result<ShardId> shard_for_call(ByteView body, NodeShape shape);
   /// Builds a request to the "transfer" service of the leader's node, to transfer leadership to the
   /// replica on `to`. The response comes once it has stepped down. The service's errors:
@@ -288,6 +299,8 @@ class RaftDriver {
   std::function<Result<>(Task&)> before_metadata_loss;
   /// A replica that is added with entries skips the terms below this one.
   Term least_term;
+  /// So does a sole voter that may have lost its term, which no other replica can tell it.
+  Term least_lost_term;
   /// Limits the rate at which learners are filled (consensus/driver/throttle.h). May be null. It
   /// outlives the driver.
   ReplicaThrottle* throttle = nullptr;

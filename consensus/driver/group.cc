@@ -245,6 +245,14 @@ Result<bool> RaftGroup::step_to_members(std::vector<ReplicaId> voters,
   return false;
 }
 
+// A TimeoutNow may arrive after its transfer was given up. A leader that is no voter steps down as
+// soon as that is committed. A node that stops stands by, whether or not it finds a successor.
+bool RaftGroup::may_be_replaced() const {
+  const Raft& raft = state_->raft;
+  return raft.timeout_now_term() == raft.term() || raft.stands_by() ||
+         !holds(raft.configuration().voters, raft.self());
+}
+
 Result<> RaftGroup::prepare_step_down(Urgency urgency) {
   if (urgency == Urgency::kForced || role() != Role::kLeader) return {};
   return state_->events.prepare_step_down(urgency);

@@ -56,6 +56,7 @@ struct DriverState {
   RaftGroupIndex group_index;
   uint64_t next_incarnation = 1;
   bool stopping = false;
+  bool serving = true;
   DriverCounts counts;
   Effects spare_effects;
 

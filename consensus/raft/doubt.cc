@@ -96,6 +96,7 @@ std::vector<ReplicaId> Doubt::silent() const {
 
 void Raft::begin_doubt(std::optional<StoredMembers> stored, bool term_lost, Instant now,
                        Effects& out) {
+  if (role_ != Role::kFollower) become_follower(term_, std::nullopt, now, out);
   doubt_ = Doubt{.since = term_,
                  .claim = end_of_term(term_lost ? Term(INT64_MAX) : term_),
                  .term_lost = term_lost,

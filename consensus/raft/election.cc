@@ -9,6 +9,8 @@ namespace taffrail {
 
 namespace {
 
+constexpr int kReluctantTimeouts = 3;
+
 void insert(std::vector<ReplicaId>& sorted, const ReplicaId& replica) {
   const auto at = std::lower_bound(sorted.begin(), sorted.end(), replica);
   if (at == sorted.end() || *at != replica) sorted.insert(at, replica);
@@ -25,8 +27,11 @@ Configuration last_known_members(const Raft& raft) {
 }  // namespace
 
 void Raft::campaign_if_allowed(Instant now, Effects& out) {
+  const bool gives_way = reluctant_ && !forced_ && timeouts_passed_ < kReluctantTimeouts &&
+                         electorate().all_voters() != std::vector{options_.self};
+  if (gives_way) ++timeouts_passed_;
   // The leader has timed out, so forget it even if this replica may not campaign.
-  if (!may_campaign()) {
+  if (gives_way || !may_campaign()) {
     draw_timeout(now);
     return set_role(Role::kFollower, std::nullopt, out);
   }
@@ -213,7 +218,7 @@ void Raft::finish_transfer_if_caught_up(const Progress& progress, Effects& out) 
 
 void Raft::on_timeout_now(ReplicaId from, const TimeoutNow&, Instant now, Effects& out) {
   if (!follow(from, now, now, out)) return;
-  if (may_campaign()) start_election(true, now, out);
+  if (!reluctant_ && may_campaign()) start_election(true, now, out);
 }
 
 bool Raft::majority_is_lost() const {

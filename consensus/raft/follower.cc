@@ -138,6 +138,10 @@ void Raft::on_commit_notice(ReplicaId from, const CommitNotice& notice, Instant 
   if (log_.contains(notice.commit)) advance_commit(notice.commit.index, out);
 }
 
+void Raft::learn_commit(EntryId entry, Effects& out) {
+  if (role_ != Role::kLeader && !doubt_ && log_.contains(entry)) advance_commit(entry.index, out);
+}
+
 void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant now,
                              Effects& out) {
   if (!follow(from, now, now, out)) return;

@@ -229,6 +229,7 @@ void Raft::set_role(Role role, std::optional<ReplicaId> leader, Effects& out) {
 
 void Raft::heard_leader(Instant heard) {
   asked_as_voter_ = false;
+  if (heard > leader_heard_) timeouts_passed_ = 0;
   forced_.reset();
   retry_early_until_ = Instant{};
   leader_heard_ = std::max(leader_heard_, heard);

@@ -135,10 +135,10 @@ class Raft {
                              Effects& out);
   /// The driver gave up on the snapshot it was sending, or sent it: the replica is probed again.
   void snapshot_sent(ReplicaId to, Instant now, Effects& out);
-  /// The end of the log may be lost to damage; call right after the constructor. Until DoubtEnded
+  /// The end of the log may be lost to damage; a leader steps down. Until DoubtEnded
   /// the replica does not campaign, and votes only for logs that hold whatever it may have helped
   /// to commit (doubt.cc). `term_lost`: the term, the vote and the membership may be lost too,
-  /// because an earlier version kept them in the log alone.
+  /// because the disk has gone back in time, or an earlier version kept them in the log alone.
   void begin_doubt(std::optional<StoredMembers> stored, bool term_lost, Instant now, Effects& out);
   /// Adopts `term` if it is higher. That is always safe, because any message may have this effect.
   void skip_to_term(Term term, Instant now, Effects& out) {
@@ -149,6 +149,13 @@ class Raft {
   /// While set, this replica votes and follows, and does not campaign: it could not do a leader's
   /// work.
   void set_standby(bool standby) { standby_ = standby; }
+  bool stands_by() const { return standby_; }
+  /// While set, this replica takes no transfer, and campaigns only after the other voters have let
+  /// several timeouts pass. Its log may be the only one that can win.
+  void set_reluctant(bool reluctant) { reluctant_ = reluctant; }
+  /// Another member has committed `entry`. A follower that holds it holds the same log up to there
+  /// (I-R3), so it needs no leader to commit as much.
+  void learn_commit(EntryId entry, Effects& out);
 
   // Inputs: the operator.
 
@@ -357,6 +364,8 @@ class Raft {
   EntryId held_own_;  ///< Leaders: the end of the log at the last hold_own().
 
   bool standby_ = false;
+  bool reluctant_ = false;
+  int timeouts_passed_ = 0;  ///< While reluctant, since it last heard a leader.
   bool asked_as_voter_ = false;
   std::optional<LogIndex> reported_commit_;
   uint64_t run_ = 0;     ///< PollAnswer::run.

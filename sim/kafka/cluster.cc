@@ -6,6 +6,7 @@
 
 #include "api/access/gateway_access.h"
 #include "base/check.h"
+#include "base/internal_topics.h"
 #include "consensus/driver/driver.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/controller.h"
@@ -216,6 +217,16 @@ std::optional<uint32_t> SimCluster::leader_of(const PartitionKey& key) const {
           (!leader || group->term() > replica(*leader, key)->term()))
         leader = i;
   return leader;
+}
+
+void SimCluster::force_deletion_of_transactions() {
+  const std::optional<uint32_t> leader = leader_of(kMetadataPartition);
+  if (!leader) return;
+  BrokerContext& context = node(*leader)->context();
+  context.run("orphan/delete", [&context](Task& task) {
+    const DeleteTopicsCommand command{{{std::string(kTransactionsTopic), {}}}};
+    (void)context.controller().submit(task, command, context.runtime().now() + 5_s);
+  });
 }
 
 void SimCluster::set_shards(uint32_t i, uint32_t count) {

@@ -112,6 +112,10 @@ class SimCluster {
   /// Null if the broker is down, or has no such replica.
   RaftGroup* replica(uint32_t i, const PartitionKey& key) const;
 
+  /// Begins to delete __transaction_state without asking its coordinators, as a broker before
+  /// version 0.6 does. Call it outside fibers.
+  void force_deletion_of_transactions();
+
   /// Stops a serving broker as SIGTERM does. `done` is called outside fibers if it gets to the end,
   /// and has to end the process.
   void stop(uint32_t i, std::function<void()> done);
@@ -137,6 +141,8 @@ class SimCluster {
 
   /// Called when a process of a broker begins.
   std::function<void(uint32_t)> on_start;
+  /// Called when the disks of a broker that is down were replaced by an old copy.
+  std::function<void(uint32_t)> on_put_back;
   /// Called as Node::on_metadata is.
   std::function<void(uint32_t, const Entry*)> on_metadata;
   /// Stands for the files in mirror.sources_dir of broker `i`.

@@ -15,9 +15,9 @@ constexpr std::string_view kHowNames[] = {"flip", "zero", "revert"};
 constexpr std::string_view kThenNames[] = {"nothing", "leader_dies", "leader_is_cut_off",
                                            "power_fails"};
 constexpr std::string_view kPlanNames[] = {
-    "lone_ack",         "unclean_start",   "departing_leader", "relay",
-    "furthest_learner", "missed_move",     "lost_snapshot",    "lost_arrival",
-    "single_damaged",   "single_replaced", "lost_shard",       "lost_deletion"};
+    "lone_ack",    "unclean_start", "departing_leader", "relay",          "furthest_learner",
+    "missed_move", "lost_snapshot", "lost_arrival",     "single_damaged", "single_replaced",
+    "lost_shard",  "lost_deletion", "put_back",         "unregistered"};
 
 constexpr std::string_view kLaneBreakNames[] = {"reset", "refuse", "stall", "black_hole"};
 

@@ -227,6 +227,8 @@ enum class Plan : uint8_t {
   kSingleReplaced,   ///< It has moved and loses its disk, and an unclean election is asked for.
   kLostShard,        ///< The first broker loses the files of its first shard.
   kLostDeletion,     ///< The frame that deleted a log is damaged.
+  kPutBack,          ///< The only follower with an entry starts from an old copy of its disks.
+  kUnregistered,     ///< A broker that cannot register has the only log that can win.
 };
 
 /// What kBreakLane does to the connections. It is the fault's first word.

@@ -120,6 +120,9 @@ class SimNet::SimConnection final : public Connection {
   Result<> write(Task& task, std::span<const Slice> parts, Instant deadline) override;
   Result<> send_file(Task& task, File& file, uint64_t position, uint64_t count,
                      Instant deadline) override;
+  void limit_stalls(Duration most) override { stall_max_ = most; }
+  Instant stalled_since() const override { return stalled_since_; }
+  uint64_t taken_bytes() const override { return written_ - conn_.sides[side_].in_window; }
   void close() override {
     // A dead process closes nothing: its kernel already did, or the power failed.
     if (life_ == machine_.life) net_.close_side(conn_, side_);
@@ -136,6 +139,9 @@ class SimNet::SimConnection final : public Connection {
   Machine& machine_;
   uint64_t life_;
   ShardTraffic* traffic_;
+  uint64_t written_ = 0;
+  std::optional<Duration> stall_max_;
+  Instant stalled_since_ = Instant::never();
 };
 
 // --- Machines and links. ---
@@ -455,7 +461,11 @@ Result<> SimNet::SimConnection::write(Task& task, std::span<const Slice> parts, 
       if (side.reset) return fail(Errc::kClosed, "connection reset by peer");
       const uint64_t window = net_.knobs_.window_bytes;
       if (side.in_window >= window) {
-        TRY(side.writable.wait(task, deadline));
+        stalled_since_ = machine_.clock->mono(net_.engine_.now());
+        const Result<> waited = side.writable.wait(
+            task, stall_max_ ? std::min(deadline, stalled_since_ + *stall_max_) : deadline);
+        stalled_since_ = Instant::never();
+        TRY(waited);
         continue;
       }
       size_t piece = std::min<size_t>(part.size() - done, net_.knobs_.segment_bytes);
@@ -463,6 +473,7 @@ Result<> SimNet::SimConnection::write(Task& task, std::span<const Slice> parts, 
       if (piece > 1 && machine_.draws->hits(net_.knobs_.split_per_mille, 1000, "split write"))
         piece -= machine_.draws->draw(piece, "left for the next segment");
       side.in_window += piece;
+      written_ += piece;
       traffic_->bytes += piece;
       net_.send(conn_, 1 - side_, Kind::kData, part.sub(done, piece));
       done += piece;

@@ -7,9 +7,11 @@
 
 #include "admin/mirror/mirrors.h"
 #include "admin/trash.h"
+#include "admin/undelete_space.h"
 #include "base/internal_topics.h"
 #include "client/admin/admin.h"
 #include "consensus/raft/configuration.h"
+#include "protocol/messages/delete_topics.h"
 #include "record/builder.h"
 #include "record/control.h"
 
@@ -123,8 +125,9 @@ class Undeletion {
                             const std::vector<const ClosedLog*>& preferred);
   Result<> append(Task& task, MirrorRequest& request);
   Result<> copy(Task& task, const PartitionKey& key);
-  Result<MirrorTopic> create(Task& task, const client::NewTopic& topic);
+  Result<MirrorTopic> create(Task& task, const client::NewTopic& topic, const TopicId& source);
   Result<> fill(Task& task, const MirrorTopic& topic);
+  Error give_up(Task& task, const MirrorTopic& topic, Error why);
 
   client::Cluster& cluster_;
   const UndeleteOptions& options_;
@@ -132,6 +135,7 @@ class Undeletion {
   Instant listed_at_ = cluster_.runtime().now();
   TrashListing found_;
   std::vector<CopyPlan> plans_;
+  std::optional<CopySpace> space_;
 };
 
 std::string Undeletion::absent_brokers() const {
@@ -194,7 +198,9 @@ Result<> Undeletion::choose_logs() {
     if (!found_.topic)
       TRY(note_incomplete(p, "the metadata has no record of the topic's deletion"));
     else if (logs.empty() || !would_be_elected(logs, found_.topic->founders))
-      TRY(note_incomplete(p, "no majority of its replicas has an intact log"));
+      TRY(note_incomplete(p,
+                          "no majority of its replicas has an intact log in the trash, which "
+                          "brokers empty on a full disk"));
   }
   return {};
 }
@@ -313,6 +319,7 @@ Result<> Undeletion::choose_stretches(Task& task, size_t partition,
 // Commits the request's batches, and prepares it for the next ones. A repetition appends nothing.
 Result<> Undeletion::append(Task& task, MirrorRequest& request) {
   const client::TopicPartition to{name_, request.partitions.front().key.partition};
+  if (!request.batches.empty()) TRY(space_->check(task, request.batches.size()));
   const Instant deadline = cluster_.runtime().now() + options_.timeout * 4;
   for (client::Backoff pause = cluster_.backoff();;) {
     const Result<client::LeaderView> leader = cluster_.leader(task, to, soon());
@@ -327,6 +334,7 @@ Result<> Undeletion::append(Task& task, MirrorRequest& request) {
     }
     const protocol::ErrorCode code = client::kafka_code(reply.error());
     const Instant next = cluster_.runtime().now() + pause.next();
+    TRY(space_->check(task, code == protocol::ErrorCode::kKafkaStorageError ? INT32_MAX : 0));
     if (next >= deadline || (code != protocol::ErrorCode::kNone && !protocol::is_retriable(code) &&
                              code != protocol::ErrorCode::kBrokerNotAvailable))
       return fail(reply.error(), fmt::format("partition {}", to.partition));
@@ -369,7 +377,8 @@ Result<> Undeletion::copy(Task& task, const PartitionKey& key) {
   return append(task, request);
 }
 
-Result<MirrorTopic> Undeletion::create(Task& task, const client::NewTopic& topic) {
+Result<MirrorTopic> Undeletion::create(Task& task, const client::NewTopic& topic,
+                                       const TopicId& source) {
   // By this id the controller tells a repetition of the request from another undelete.
   TopicId attempt;
   attempt.high = cluster_.runtime().random().next();
@@ -378,7 +387,7 @@ Result<MirrorTopic> Undeletion::create(Task& task, const client::NewTopic& topic
   request.change.kind = MirrorChange::Kind::kCreate;
   request.change.topics.push_back({.name = name_,
                                    .partitions = static_cast<int32_t>(plans_.size()),
-                                   .mirror = {.source_id = attempt},
+                                   .mirror = {.source_topic = source.text(), .source_id = attempt},
                                    .configs = {topic.configs.begin(), topic.configs.end()},
                                    .replicas = topic.replication_factor});
   const MirrorReply reply = TRY(ask_about_mirrors(task, cluster_, request, soon()));
@@ -410,6 +419,28 @@ Result<> Undeletion::fill(Task& task, const MirrorTopic& topic) {
   return {};
 }
 
+// A copy that does not fit is purged, because the brokers would soon delete its source for space.
+Error Undeletion::give_up(Task& task, const MirrorTopic& topic, Error why) {
+  if (why.code == Errc::kNoSpace) {
+    protocol::DeleteTopicsRequest purge{.purge = true};
+    purge.topics.emplace_back().topic_id = topic.id;
+    purge.timeout_ms = static_cast<int32_t>(std::min<int64_t>(options_.timeout.ms(), INT32_MAX));
+    const auto done = cluster_.call_any(task, purge, soon());
+    if (done && done->responses.size() == 1 &&
+        done->responses.front().error_code == protocol::ErrorCode::kNone) {
+      why.message +=
+          ". The deleted topic is still in the trash. Free some space, for example with `taffrail "
+          "trash purge`, add a broker, or ask for fewer replicas with --replicas";
+      return why;
+    }
+  }
+  return fail(why,
+              fmt::format("the new topic {0} may be incomplete and read-only, so remove it with "
+                          "`taffrail topic rm {0} --purge`, and undelete again",
+                          name_))
+      .error();
+}
+
 Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {
   if (is_internal_topic(name_))
     return fail(
@@ -435,12 +466,14 @@ Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {
       !tried && client::kafka_code(tried.error()) != protocol::ErrorCode::kPolicyViolation)
     return std::unexpected(tried.error());
   for (size_t p = 0; p < plans_.size(); ++p) TRY(plan(task, p));
-  const MirrorTopic made = TRY(create(task, topic));
+  std::vector<int64_t> sizes;
+  sizes.reserve(plans_.size());
+  for (const CopyPlan& one : plans_)
+    sizes.push_back(one.logs.empty() ? 0 : one.logs[0]->size_bytes);
+  space_.emplace(cluster_, name_, std::move(sizes));
+  const MirrorTopic made = TRY(create(task, topic, id));
   if (const Result<> filled = fill(task, made); !filled)
-    return fail(filled.error(),
-                fmt::format("the new topic {} may be incomplete and read-only, so undelete again "
-                            "with another name after --as",
-                            name_));
+    return std::unexpected(give_up(task, made, filled.error()));
   std::vector<UndeletedPartition> results;
   results.reserve(plans_.size());
   for (CopyPlan& done : plans_) results.push_back(std::move(done.result));

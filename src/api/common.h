@@ -15,6 +15,10 @@
 
 namespace taffrail::handlers {
 
+/// An answer that makes a client discard its state comes only from a confirmed leader (I-D13). It
+/// waits so long for the confirmation, and then becomes NOT_LEADER_OR_FOLLOWER.
+inline constexpr Duration kConfirmWait = 1_s;
+
 /// Kafka's code for what a partition answered.
 protocol::ErrorCode error_of(const Fault& fault);
 /// A topic as a request named it: by id from some version on, by name before.

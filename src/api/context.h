@@ -141,6 +141,8 @@ class BrokerContext {
   virtual TopicChecks& topic_checks() = 0;
   /// The topics that this shard is auto-creating.
   virtual std::set<std::string>& topics_underway() = 0;
+  /// How many more fibers this shard's requests may spawn, to work on several partitions at once.
+  virtual size_t& spare_fibers() = 0;
   /// This shard's findings. The code that adds one also erases it when its cause has ended.
   virtual Notices& notices() = 0;
 };

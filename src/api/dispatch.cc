@@ -61,7 +61,7 @@ protocol::Pause pause_of(Task& task) {
 MemoryBudget::Space memory_for(const Call& call, const Answer& answer,
                                const protocol::Pause& pause) {
   return MemoryBudget::for_metadata(answer.size_bytes(call.version, pause),
-                                    call.connection->takes_answers);
+                                    call.connection->reader);
 }
 
 /// A request whose response needs a reservation (AnswerSize::kAsHeldHere).

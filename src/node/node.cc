@@ -155,18 +155,32 @@ void Node::State::leave(Task& task) {
   node_.on_left();
 }
 
-// Clients are served meanwhile, so that they learn of the new leaders from the old one.
-void Node::State::hand_over(Task& task) {
-  std::vector<BrokerId> others = alive_brokers();
-  std::erase(others, config_.id);
-  const auto on_any_shard = [&](const std::function<bool(BrokerShard&)>& what) {
+OnAnyShard Node::State::on_any_shard(Task& task) {
+  return [this, &task](const std::function<bool(BrokerShard&)>& what) {
     const bool here = what(shard_);
     const Result<> nowhere = on_secondaries(task, [what](Task&, SecondaryShard& secondary) {
       return what(secondary.shard()) ? fail(Errc::kBusy) : Result<>();
     });
     return here || (!nowhere && nowhere.error().code == Errc::kBusy);
   };
-  hand_over_before_stop(task, runtime_, peers_, others, config_.queues.stop_max, on_any_shard);
+}
+
+// Clients are served meanwhile, so that they learn of the new leaders from the old one.
+void Node::State::hand_over(Task& task) {
+  std::vector<BrokerId> others = alive_brokers();
+  std::erase(others, config_.id);
+  hand_over_before_stop(task, runtime_, peers_, others, config_.queues.stop_max,
+                        on_any_shard(task));
+}
+
+// A node cannot register without a leader of the metadata. Its replicas must count all the same,
+// and leave the leaderships to brokers that clients can reach (I-L9).
+void Node::State::run_until_serving(Task& task) {
+  while (runtime_.sleep_for(task, config_.raft.election_max) && !serving_) {
+    if (controller_->leader() == kNoBroker) shard_.driver()->learn_commit(task, kMetadataPartition);
+    const std::vector<BrokerId> others = addresses_.linked();
+    if (!serving_) hand_over_to_serving(task, runtime_, peers_, others, on_any_shard(task));
+  }
 }
 
 void Node::State::stop(Task& task) {
@@ -184,6 +198,7 @@ void Node::State::stop(Task& task) {
   scope_.cancel();
   scope_.join(task);
   addresses_.stop(task);
+  if (position_.has_news) (void)save_position(task);
   stop_secondaries(task);
   home_.controller = nullptr;
   home_.jobs.stop(task);

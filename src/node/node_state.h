@@ -10,6 +10,7 @@
 
 #include "controller/configs/features.h"
 #include "net/lane_acceptor.h"
+#include "node/balance/hand_over.h"
 #include "node/balance/retiring.h"
 #include "node/exchange/address_book.h"
 #include "node/exchange/peer_options.h"
@@ -22,6 +23,7 @@
 #include "node/shard/shard.h"
 #include "node/startup/identity.h"
 #include "node/startup/lineage.h"
+#include "node/startup/position.h"
 #include "node/startup/twin_watch.h"
 #include "runtime/sync.h"
 
@@ -61,6 +63,7 @@ struct Node::State {
   void remember_leaving(Task& task);
   void leave(Task& task);
   void hand_over(Task& task);
+  void run_until_serving(Task& task);
   void accept_clients();
   void set_credentials(std::shared_ptr<const security::Credentials> credentials);
   void share_credentials();
@@ -87,7 +90,19 @@ struct Node::State {
   std::string find_other_generations() const;
   void watch_generations(const ClusterId& heard);
 
+  // node_position.cc
+  Result<> load_position(Task& task);
+  Result<> save_position(Task& task);
+  std::map<uint64_t, uint64_t> save_further_positions(Task& task, uint64_t next);
+  void share_position();
+  bool on_position_seen(BrokerId by, const SeenPosition& seen);
+  Result<> go_back(Task& task, const std::string& evidence, uint64_t reached);
+  void run_position(Task& task);
+  Result<> advance_position(Task& task);
+  void tell_position(Task& task);
+
   // The other shards.
+  OnAnyShard on_any_shard(Task& task);
   bool alone() const { return runtime_.shard_count() == 1; }
   bool all_arrived() const { return shards_->secondaries.size() + 1 == runtime_.shard_count(); }
   Result<> on_secondaries(Task& task, const std::function<Result<>(Task&, SecondaryShard&)>& what);
@@ -121,6 +136,18 @@ struct Node::State {
   bool reports_rewinds_ = false;
   bool is_first_restored_run_ = false;
   Mutex lineage_writes_;
+  struct {
+    PositionFile file;
+    uint64_t durable = 0;  ///< The newest position that is on the disk.
+    uint64_t frames = 0;   ///< The sum of the shards' sequences at that time.
+    bool has_news = false;
+    bool is_going_back = false;
+    /// The run of each peer that has heard a position, and that position.
+    std::map<BrokerId, std::pair<uint64_t, uint64_t>> told;
+    Instant advanced_at;
+    Mutex writes;
+    Mutex further_writes;  ///< For the directories after the first.
+  } position_;
   bool watches_generations_ = false;
   uint64_t incarnation_ = 0;
   std::unique_ptr<DirectoryLock> lock_;
@@ -149,6 +176,7 @@ struct Node::State {
   bool has_credentials_ = false;     ///< Node::set_credentials() was called.
   bool checks_credentials_ = false;  ///< start() has accepted the first set.
   bool registered_ = false;
+  bool serving_ = false;
   bool stopped_ = false;
   WaitQueue members_wake_;
   Scope scope_;

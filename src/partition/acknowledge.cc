@@ -155,9 +155,10 @@ std::optional<Fault> Acknowledger::wait_for_copies(Task& task, const Appended& a
           PartitionFault::kTimedOut, "the batch was not replicated within the timeout", {}};
     return p_.not_leader();
   };
-  // I-D10: a TimeoutNow that is still on its way may cost this leader whatever is not committed.
+  // I-D10: a planned change of leader may cost whatever is not committed.
   const bool may_be_deposed =
-      p_.group != nullptr && p_.group->raft().timeout_now_term() >= appended.decided_in;
+      p_.group != nullptr &&
+      (p_.term != appended.decided_in || p_.group->may_be_replaced() || p_.role != Role::kLeader);
   IndexGate& gate = acks == Acks::kAll || may_be_deposed ? committed_ : durable_;
   // The end of a leadership fails only the fibers that are already waiting.
   if (appended.entry.index > gate.reached() &&
@@ -200,9 +201,9 @@ bool Acknowledger::is_held(const Appended& appended, Acks acks) const {
   const std::optional<LogIndex> by_enough = held_for_all(p_);
   if (!by_enough || p_.term != appended.decided_in) return false;
   if (acks == Acks::kAll) return appended.entry.index <= *by_enough;
-  // I-D10: after a TimeoutNow, acks=1 waits for the commit.
+  // I-D10: during a planned change, acks=1 waits for the commit.
   const Raft& raft = p_.group->raft();
-  return raft.timeout_now_term() < p_.term && appended.entry.index <= raft.held_by(raft.self());
+  return !p_.group->may_be_replaced() && appended.entry.index <= raft.held_by(raft.self());
 }
 
 bool Acknowledger::wait_until_held(Task& task, const Appended& appended, Acks acks,

@@ -40,4 +40,10 @@ bool displaces_marker(const EntryMeta& last, LogGap gap, const LostMarkers& mark
 /// Whether make_stand_ins() could have made `entry`. Some entries of mirrors look the same.
 bool may_be_stand_in(const Entry& entry);
 
+/// The coordinator's epoch for a new marker. Only stand-ins have the epoch 0, and no coordinator's
+/// term is below 1.
+inline int32_t epoch_in_marker(Term coordinator) {
+  return static_cast<int32_t>(std::max<int64_t>(coordinator.value, 1));
+}
+
 }  // namespace taffrail

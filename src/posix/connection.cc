@@ -1,9 +1,11 @@
 #include "posix/connection.h"
 
 #include <fmt/core.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
@@ -68,6 +70,7 @@ PosixConnection::PosixConnection(Loop& loop, PosixConnection& detached)
     : PosixConnection(loop, std::move(detached.fd_), detached.peer_) {
   broken_ = detached.broken_;
   sent_ = detached.sent_;
+  stall_max_ = detached.stall_max_;
 }
 
 PosixConnection::~PosixConnection() { close(); }
@@ -123,6 +126,31 @@ Result<> PosixConnection::wait(Task& task, WaitQueue& queue, Instant deadline) {
   return fail(Errc::kTimedOut, fmt::format("{} did not answer in time", peer_.text()));
 }
 
+uint64_t PosixConnection::taken_bytes() const {
+  int queued = 0;
+  if (!fd_.valid() || ioctl(fd_.get(), SIOCOUTQ, &queued) != 0) return sent_;
+  return sent_ - std::min(sent_, static_cast<uint64_t>(queued));
+}
+
+// The kernel reports space only once a third of its buffer is free, which may be over a megabyte.
+// A slow peer's progress shows only in the length of the queue.
+Result<> PosixConnection::await_writable(Task& task, Instant deadline) {
+  if (!stall_max_) return wait(task, writers_, deadline);
+  stalled_since_ = loop_.now();
+  for (uint64_t taken = taken_bytes();;) {
+    const Instant look_at = loop_.now() + std::min(*stall_max_ / 4, 1_s);
+    const Result<> waited = wait(task, writers_, std::min(deadline, look_at));
+    const bool is_timeout = !waited && waited.error().code == Errc::kTimedOut;
+    if (is_timeout && taken_bytes() >= taken + kProgressBytes) {
+      taken = taken_bytes();
+      stalled_since_ = loop_.now();
+    }
+    if (is_timeout && loop_.now() < std::min(deadline, stalled_since_ + *stall_max_)) continue;
+    stalled_since_ = Instant::never();
+    return waited;
+  }
+}
+
 Result<size_t> PosixConnection::read(Task& task, MutableBytes into, Instant deadline) {
   CHECK(!into.empty(), "a read of nothing would look like the peer's end");
   const InUse use(reading_, "one reader at a time");
@@ -164,7 +192,7 @@ Result<> PosixConnection::write(Task& task, std::span<const Slice> parts, Instan
     if (sent < 0) {
       if (errno == EINTR) continue;
       if (errno != EAGAIN) return broken(errno);
-      TRY(wait(task, writers_, deadline));
+      TRY(await_writable(task, deadline));
       continue;
     }
     loop_.counters().net_bytes_sent += static_cast<uint64_t>(sent);
@@ -183,9 +211,10 @@ Result<> PosixConnection::send_bytes(Task& task, ByteView bytes, Instant deadlin
     const ssize_t sent = send(fd_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (sent >= 0) {
       loop_.counters().net_bytes_sent += static_cast<uint64_t>(sent);
+      sent_ += static_cast<uint64_t>(sent);
       bytes = bytes.subspan(static_cast<size_t>(sent));
     } else if (errno == EAGAIN) {
-      TRY(wait(task, writers_, deadline));
+      TRY(await_writable(task, deadline));
     } else if (errno != EINTR) {
       return broken(errno);
     }
@@ -224,7 +253,7 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
     } else if (sent == 0) {
       return past_end();  // The file was truncated mid-send, so the stream is unusable.
     } else if (errno == EAGAIN) {
-      TRY(wait(task, writers_, deadline));
+      TRY(await_writable(task, deadline));
     } else if (errno == EIO) {
       return file_failure(EIO, "read", source->path());
     } else if (errno == EINVAL || errno == ENOSYS) {

@@ -25,6 +25,9 @@ class PosixConnection final : public CountedConnection, private Watch {
   Result<> write(Task& task, std::span<const Slice> parts, Instant deadline) override;
   Result<> send_file(Task& task, File& file, uint64_t position, uint64_t count,
                      Instant deadline) override;
+  void limit_stalls(Duration most) override { stall_max_ = most; }
+  Instant stalled_since() const override { return stalled_since_; }
+  uint64_t taken_bytes() const override;
   void detach() override;
   void close() override;
   Endpoint peer() const override { return peer_; }
@@ -36,6 +39,7 @@ class PosixConnection final : public CountedConnection, private Watch {
   /// Nothing if a call on the socket may be tried; lets other fibers run now and then.
   Result<> may_try(Task& task);
   Result<> wait(Task& task, WaitQueue& queue, Instant deadline);
+  Result<> await_writable(Task& task, Instant deadline);
   /// Sends the whole of `bytes`, which outlives the call.
   Result<> send_bytes(Task& task, ByteView bytes, Instant deadline);
   std::unexpected<Error> broken(int error);
@@ -52,6 +56,8 @@ class PosixConnection final : public CountedConnection, private Watch {
   bool reading_ = false;
   bool writing_ = false;
   uint64_t sent_ = 0;
+  std::optional<Duration> stall_max_;
+  Instant stalled_since_ = Instant::never();
   uint32_t tries_ = 0;
   WaitQueue readers_;
   WaitQueue writers_;

@@ -50,6 +50,14 @@ class Connection {
   /// Errors: as read(), and kIo, kOutOfRange past the file's end.
   virtual Result<> send_file(Task& task, File& file, uint64_t position, uint64_t count,
                              Instant deadline = Instant::never()) = 0;
+  /// A write has *stalled* since it began to wait, or since the peer last took kProgressBytes.
+  static constexpr uint64_t kProgressBytes = 16_KiB;
+  /// Writes fail with kTimedOut once they have stalled for so long, whatever their deadline is.
+  virtual void limit_stalls(Duration most) = 0;
+  /// never() unless a write is waiting. It may learn of the peer's progress a second late.
+  virtual Instant stalled_since() const = 0;
+  /// The bytes of the stream that the peer's side has accepted. It may cost a system call.
+  virtual uint64_t taken_bytes() const = 0;
   /// Leaves this shard while nobody reads or writes. Net::adopt() or the destructor comes next.
   virtual void detach() {}
   /// Ends both directions; waiting fibers get kClosed.

@@ -59,6 +59,8 @@ struct EndRequest {
   Identity producer;
   bool commit = false;
   uint8_t version = 2;
+  /// When the broker accepted the request's connection. Only Service uses it.
+  Instant connected_at = Instant::never();
 };
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment);
 
@@ -68,6 +70,7 @@ struct AddRequest {
   uint8_t version = 2;
   Partitions partitions;
   bool verify_only = false;  ///< Whether the client has added them; INVALID_TXN_STATE if not.
+  std::optional<Instant> connected_at = {};  ///< As in EndRequest, if the producer sent it.
 };
 Decision add(const Transaction* known, const AddRequest& request, const Moment& moment);
 

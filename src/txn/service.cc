@@ -66,11 +66,49 @@ void Service::init_producer(const std::string& id, InitRequest request, Callback
 }
 
 // A commit that a restore has made unsafe waits for the markers of its abort, and is then refused.
+//
+// I-T13: in version 1 nothing tells an EndTxn of the last transaction from one of this. A client
+// repeats a request only on a new connection, so a delayed one arrives on an older connection than
+// the producer has used since. Of the time before this leadership nothing is known.
 void Service::end_transaction(const std::string& id, const EndRequest& request, Callback reply) {
-  ask({"EndTxn", id, request.producer, deciding(txn::end, request), std::move(reply)});
+  const auto decide = [this, id, request](const Transaction* known, const Moment& now) {
+    const auto used = leading_.connection_of.find(id);
+    const Instant newest = used == leading_.connection_of.end() ? leading_.began : used->second;
+    if (request.version < 2 && request.connected_at < newest && known != nullptr &&
+        known->status == Status::kOngoing && known->current() == request.producer)
+      return Decision{kAbandoned, {}};
+    if (request.version < 2) note_connection(id, request.producer, request.connected_at);
+    return txn::end(known, request, now);
+  };
+  ask({"EndTxn", id, request.producer, decide, std::move(reply)});
+}
+
+void Service::note_connection(const std::string& id, const Identity& producer,
+                              Instant connected_at) {
+  const Transaction* known = leads() ? newest(id) : nullptr;
+  if (known == nullptr || known->current() != producer || connected_at == Instant::never()) return;
+  Instant& used = leading_.connection_of[id];
+  used = std::max(used, connected_at);
+}
+
+std::optional<std::string> Service::seal(uint64_t token) {
+  seals_[token] = runtime().now();
+  const auto is_unfinished = [](const Transaction& known) {
+    return known.status == Status::kOngoing || known.is_being_ended();
+  };
+  for (const auto& [id, pending] : leading_.pending)
+    if (pending.transaction && is_unfinished(*pending.transaction)) return id;
+  for (const auto& [id, known] : table_.all())
+    if (is_unfinished(known) && !leading_.pending.contains(id)) return id;
+  return std::nullopt;
+}
+
+void Service::lift_seals_before(Instant time) {
+  std::erase_if(seals_, [time](const auto& one) { return one.second < time; });
 }
 
 void Service::add_partitions(const std::string& id, AddRequest request, Callback reply) {
+  if (request.connected_at) note_connection(id, request.producer, *request.connected_at);
   const Identity producer = request.producer;
   ask({"AddPartitionsToTxn", id, producer, deciding(txn::add, std::move(request)),
        std::move(reply)});
@@ -155,6 +193,8 @@ void Service::decide(Token token) {
   Request& request = found->second;
   const std::string id = request.id;
   Decision decision = request.decide(newest(id), moment());
+  if (decision.next && decision.next->status == Status::kOngoing && is_sealed())
+    decision = {ErrorCode::kConcurrentTransactions, {}};
   if (decision.error != ErrorCode::kNone)
     runtime().note(
         decision.error == ErrorCode::kProducerFenced ? kNoteFence : kNoteRefuse, [&](Note& note) {

@@ -44,6 +44,8 @@ struct Answer {
   Term coordinator = {};
 };
 using Callback = coordinator::Callback<Answer>;
+/// The producer may have abandoned the request's connection, which has to be closed.
+inline constexpr protocol::ErrorCode kAbandoned = protocol::ErrorCode::kNetworkException;
 
 class Service final : public coordinator::Replica {
  public:
@@ -69,6 +71,13 @@ class Service final : public coordinator::Replica {
   bool has_marked_commits() const;
   /// False unless this leadership has held without a break since begin_hold(cut).
   bool end_hold(int64_t cut);
+
+  /// Begins no transaction, for the deletion of the topic, until that token's seal is lifted.
+  /// Returns the id of a transaction that is unfinished, if any.
+  std::optional<std::string> seal(uint64_t token);
+  void lift_seal(uint64_t token) { seals_.erase(token); }
+  void lift_seals_before(Instant time);
+  bool is_sealed() const { return !seals_.empty(); }
 
   /// kNone if this replica coordinates; otherwise the error for clients.
   protocol::ErrorCode refusal() const;
@@ -107,6 +116,9 @@ class Service final : public coordinator::Replica {
     std::map<std::string, std::map<PartitionKey, uint64_t>> marking;
     std::map<std::string, Instant> timer_of;
     std::set<std::pair<Instant, std::string>> timers;
+    Instant began = {};
+    /// For producers of version 1: when the newest connection that they have used was accepted.
+    std::map<std::string, Instant> connection_of;
     int64_t held_for = 0;  ///< The cut; 0: none.
     Instant held_until = {};
   };
@@ -124,6 +136,7 @@ class Service final : public coordinator::Replica {
   // Requests (service.cc).
   void ask(Request request);
   void decide(Token token);
+  void note_connection(const std::string& id, const Identity& producer, Instant connected_at);
   void set_waiting(Token token, Request& request, Decision::Wait wait);
   void answer(Token token, const Answer& answer);
   void fetch_spare();
@@ -146,6 +159,7 @@ class Service final : public coordinator::Replica {
   const Options& options_;
   Links& links_;
   Table table_;
+  std::map<uint64_t, Instant> seals_;  ///< Followers keep them too, in case they begin to lead.
   Leading leading_;
   Token next_token_ = 1;
   ProducerId spare_ = kNoProducer;

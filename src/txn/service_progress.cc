@@ -38,6 +38,7 @@ Result<> Service::load_table(ByteView bytes) {
 }
 
 void Service::begin() {
+  leading_.began = runtime().now();
   for (const auto& [id, transaction] : table_.all()) {
     if (transaction.is_being_ended()) order_markers(id);
     if (transaction.status == Status::kOngoing)
@@ -97,6 +98,7 @@ ErrorCode Service::write(const std::string& id, std::optional<Transaction> next)
     set_timer(id, Instant::never());
   else if (!leading_.timer_of.contains(id))
     set_timer(id, runtime().now() + Duration::from_ms(next->timeout_ms));
+  if (!next) leading_.connection_of.erase(id);
   leading_.pending[id] = {std::move(next), *place};
   leading_.written.emplace_back(*place, id);
   return ErrorCode::kNone;

@@ -31,8 +31,9 @@ class LogPromise {
   bool possibly_longer() const { return possibly_longer_; }
   /// The doubt comes from the flag of write.caching alone, and no damage was found.
   bool doubts_only_unsynced() const { return doubts_only_unsynced_; }
-  /// The doubt began without a journal of promises, in a directory of an older release, so the
-  /// term, the vote and the membership may be lost too. Lasts until settle().
+  /// The disk has gone back in time, or the doubt began without a journal of promises, in a
+  /// directory of an older release. So the term, the vote and the membership may be lost too. Lasts
+  /// until settle().
   bool hard_state_doubtful() const { return hard_state_doubtful_; }
   bool caching() const { return caching_; }
   /// The promise as the journal stores it, with `born` as Promise::born.
@@ -43,6 +44,11 @@ class LogPromise {
   void begin(const Promise& promise, bool possibly_longer, bool end_is_news);
   /// Puts an undamaged log in doubt, because it had the flag of write.caching.
   void doubt_unsynced() { possibly_longer_ = doubts_only_unsynced_ = true; }
+  /// Puts the log in doubt, with its term, vote and membership.
+  void doubt_all() {
+    possibly_longer_ = hard_state_doubtful_ = true;
+    doubts_only_unsynced_ = false;
+  }
   void set_first_config(Slice payload);
   bool set_hard_state(const LogHardState& state) { return std::exchange(hard_, state) != state; }
   bool set_caching(bool on) { return std::exchange(caching_, on) != on; }

@@ -437,7 +437,7 @@ TEST(TrashExits, AFillingDiskTakesMovedReplicasFirstAndARestartTakesNothing) {
   EXPECT_FALSE(t.keeps(deleted));
 }
 
-TEST(TrashExits, TooManyUncommittedEntries) {
+TEST(TrashExits, ManyUncommittedEntriesAreNoReason) {
   NodeConfig config;
   config.storage.write_once = false;
   TrashTerminal t(7, 3, config);
@@ -449,8 +449,48 @@ TEST(TrashExits, TooManyUncommittedEntries) {
   for (int i = 0; i < 2; ++i) t.ok({"produce", "t", "--acks", "1"}, std::string(600'000, 'v'));
   t.world.run_for(5_s);
   t.ok({"topic", "rm", "t", "--yes"});
-  EXPECT_FALSE(t.keeps(id));
-  EXPECT_TRUE(t.keeps(id, 2));
+  EXPECT_TRUE(t.keeps(id));
+  EXPECT_LT(t.shard().store()->find_log({Uuid::parse(id), 0})->uncommitted_wal_bytes(), 600'000U);
+}
+
+TEST(TrashExits, ATeamThatFillsTheDiskLosesItsOwnTopicsFirst) {
+  NodeConfig config;
+  config.storage.write_once = false;
+  TrashTerminal t(20, 1, config);
+  t.ok({"cluster", "config", "-C", "taffrail.topic.limits.tests-=total.partitions=..200"});
+  const std::string other = t.fill("orders");
+  t.ok({"topic", "rm", "orders", "--yes"});
+  const std::string own = t.fill("tests-1");
+  t.ok({"produce", "tests-1"}, std::string(600'000, 'v'));
+  t.ok({"topic", "rm", "tests-1", "--yes"});
+  ASSERT_TRUE(t.keeps(own));
+  t.world.disk(t.cluster.broker(0)).limit_space(t.world.knobs().disk.capacity_bytes / 4 - 4_KiB);
+  EXPECT_FALSE(t.keeps(own));
+  EXPECT_TRUE(t.keeps(other));
+}
+
+TEST(Undelete, ACopyThatDoesNotFitIsRemovedAndItsSourceStays) {
+  NodeConfig config;
+  config.storage.write_once = false;
+  TrashTerminal t(21, 1, config);
+  const std::string id = t.fill("t");
+  t.ok({"topic", "rm", "t", "--yes"});
+  t.world.run_for(3_s);
+  sim::SimDisk& disk = t.world.disk(t.cluster.broker(0));
+  // The disk fills after the command has found the logs.
+  t.meanwhile = [&](Task& task, Runtime& runtime) {
+    while (t.shard().controller().image().find_topic("t") == nullptr)
+      if (!runtime.sleep_for(task, 10_us)) return;
+    disk.limit_space(500_MiB);
+  };
+  EXPECT_THAT(t.type({"topic", "undelete", "t"}).error,
+              testing::AllOf(HasSubstr("MiB more free space"), HasSubstr("still in the trash")));
+  t.meanwhile = {};
+  EXPECT_EQ(t.ok({"topic", "ls", "--names"}), "");
+  disk.unlimit_space();
+  ASSERT_TRUE(t.keeps(id));
+  t.ok({"topic", "undelete", "t"});
+  EXPECT_EQ(t.ok({"consume", "t", "-e"}), "value of t\n");
 }
 
 TEST(TrashExits, BelowFormatLevel5ALogIsDeletedAtOnce) {

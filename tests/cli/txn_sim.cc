@@ -103,10 +103,25 @@ TEST(Txn, HealthNamesWhatHoldsReadersBackAndAbortEndsIt) {
   EXPECT_EQ(t.type({"txn", "abort", "dead", "--yes"}).code, ExitCode::kNotFound);
 }
 
+TEST(Txn, TheirTopicIsDeletedOnlyWhileNoneIsUnfinished) {
+  Terminal t(4, 3);
+  leave_open(t);
+  const Said refused = t.type({"topic", "rm", "__transaction_state", "--yes"});
+  EXPECT_NE(refused.code, ExitCode::kOk);
+  EXPECT_THAT(refused.error, AllOf(HasSubstr("of dead is unfinished"), HasSubstr("txn abort")));
+  const Instant asked = t.world.now();
+  t.ok({"produce", "t", "--txn", "other", "-v", "last"});
+  EXPECT_LT(t.world.now() - asked, 10_s) << "a refused deletion holds no transaction up";
+  t.ok({"txn", "abort", "dead", "--yes"});
+  t.ok({"topic", "rm", "__transaction_state", "--yes"});
+  t.ok({"produce", "t", "--txn", "other", "-v", "anew"});
+  EXPECT_EQ(committed(t), "later\nlast\nanew\n");
+}
+
 TEST(Txn, OneThatItsCoordinatorHasLostHangsUntilItIsAborted) {
   Terminal t(5);
   const std::string producer = leave_open(t, 10_s);
-  t.ok({"topic", "rm", "__transaction_state", "--yes"});
+  t.cluster.force_deletion_of_transactions();
   t.world.run_for(20_s);
   EXPECT_EQ(t.type({"txn", "hanging"}).code, ExitCode::kUnhealthy);
   t.ok({"produce", "t", "--txn", "other", "-v", "last"});

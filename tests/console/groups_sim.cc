@@ -624,7 +624,7 @@ TEST(Transactions, OnlyAHangingOneIsAbortedInItsPartition) {
                   at(s.api("transactions/lost"), "producer_id"));
   EXPECT_EQ(at(s.api("hanging-transactions"), "total"), "0");
   EXPECT_EQ(s.post("hanging-transactions/abort", body).status, 409);
-  s.delete_topic("__transaction_state");
+  s.cluster().force_deletion_of_transactions();
   s.world.run_for(20_s);
   EXPECT_THAT(s.stalls("g"), AllOf(HasSubstr("transaction of producer"), HasSubstr("hangs")));
   EXPECT_EQ(at(s.api("hanging-transactions"), "items/0/first_offset"), "0");
@@ -661,7 +661,7 @@ TEST(Transactions, OneThatIsHiddenFromTheCallerDoesNotHang) {
   EXPECT_THAT(s.api("cluster/health").body,
               AllOf(HasSubstr("not checked"), Not(HasSubstr("abort --"))));
 
-  s.delete_topic("__transaction_state");
+  s.cluster().force_deletion_of_transactions();
   s.world.run_for(20_s);
   EXPECT_EQ(at(s.api("hanging-transactions"), "total"), "1");
   s.login = s.basic("ann", "pw");

@@ -207,19 +207,24 @@ test('a long lag is told apart from a short one', async (t) => {
   await t.screenshot('groups-behind');
 });
 
+// No command can make a transaction hang, so groups_sim.cc tests the two routes.
 test('a hanging transaction is found and aborted', async (t) => {
-  const cluster = await t.run.cluster('hanging', {nodes: 1});
-  await cluster.run(['topic', 'create', 'torn', '-p', '1']);
-  await leaveOpen(cluster, 'torn', 'lost');
-  await cluster.run(['topic', 'rm', '__transaction_state', '--yes']);
-  await t.open('transactions', cluster);
+  const hanging = {topic: 'torn', partition: 0, producer_id: 7, first_offset: 3};
+  /** @type {unknown} */
+  let aborted;
+  await t.page.route(/\/hanging-transactions$/, (route) => route.fulfill({json: {items: aborted ? [] : [{...hanging, producer_epoch: 0}]}}));
+  await t.page.route(/\/hanging-transactions\/abort$/, (route) => {
+    aborted = route.request().postDataJSON();
+    return route.fulfill({json: {}});
+  });
+  await t.open('transactions');
   await click(t, 'Search all partitions');
   await t.page.getByRole('table', {name: 'Hanging transactions'}).waitFor();
   await t.check('transactions-hanging');
   await click(t, 'Abort in torn-0');
   await click(t, 'Abort transaction');
   await sees(t, 'No transaction hangs');
-  await cluster.stop();
+  assert.deepEqual(aborted, hanging);
 });
 
 test('a group appears while a broker is down, and names the partition without a leader', async (t) => {

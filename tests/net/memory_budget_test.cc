@@ -37,8 +37,9 @@ struct BudgetTest : testing::Test {
     EXPECT_EQ(budget.used(), 0u);
   }
   Asked& ask(ByteCount wanted, bool takes_answers, Duration limit = 100_s) {
-    return ask(MemoryBudget::records(wanted, takes_answers), limit);
+    return ask(MemoryBudget::records(wanted, {takes_answers}), limit);
   }
+  Asked& take(ByteCount bytes, MemoryBudget::Kind kind) { return ask({bytes, bytes, kind}); }
   Asked& ask(MemoryBudget::Space wanted, Duration limit = 100_s) {
     Asked& one = asked.emplace_back();
     runtime.spawn(scope, "ask", [&, wanted, limit](Task& task) {
@@ -55,49 +56,58 @@ struct BudgetTest : testing::Test {
 };
 
 TEST_F(BudgetTest, UnprovenReadersShareHalfTheBudget) {
-  EXPECT_EQ(ask(400_KiB, false).bytes(), 400_KiB);
-  EXPECT_EQ(ask(400_KiB, false).bytes(), 112_KiB) << "what is left of the half";
+  for (const ByteCount half : {256_KiB, 128_KiB, 64_KiB, 64_KiB})
+    EXPECT_EQ(ask(400_KiB, false).bytes(), half) << "half of what is left, or the minimum";
   EXPECT_FALSE(ask(400_KiB, false).got.has_value());
-  EXPECT_EQ(ask(400_KiB, true).bytes(), 400_KiB);
-  EXPECT_EQ(ask(400_KiB, true).bytes(), 112_KiB);
+  for (const ByteCount half : {192_KiB, 96_KiB, 64_KiB, 64_KiB})
+    EXPECT_EQ(ask(400_KiB, true).bytes(), half);
   EXPECT_FALSE(ask(1_KiB, true).got.has_value());
-  EXPECT_EQ(budget.used(), 1_MiB);
+}
+
+TEST_F(BudgetTest, ASlowReaderGetsWhatItTakesInASecond) {
+  EXPECT_EQ(ask(MemoryBudget::records(1_MiB, {true, 100_KiB})).bytes(), 100_KiB);
+}
+
+TEST_F(BudgetTest, FewRecordsDoNotWaitBehindLargeResponses) {
+  take(512_KiB, MemoryBudget::kUnproven);
+  const MemoryBudget::Space wanted = MemoryBudget::records(1_MiB, {});
+  EXPECT_FALSE(budget.try_reserve_records(wanted, 200_KiB).has_value());
+  EXPECT_TRUE(budget.try_reserve_records(wanted, 20_KiB).has_value());
 }
 
 // One after another they may pass the limit for as long as somebody sends them.
 TEST_F(BudgetTest, RequestsCannotStarveAnswers) {
   Peer giant;
   budget.hold(giant, 100_MiB);
-  EXPECT_EQ(ask(200_KiB, true).bytes(), 200_KiB);
-  EXPECT_EQ(ask(200_KiB, true).bytes(), MemoryBudget::kGrantMin)
-      << "a quarter of it is for answers";
+  EXPECT_EQ(take(200_KiB, MemoryBudget::kProven).bytes(), 200_KiB);
+  EXPECT_EQ(ask(200_KiB, true).bytes(), MemoryBudget::kGrantMin) << "a part of it is for answers";
   EXPECT_FALSE(ask(200_KiB, true).got.has_value());
-  EXPECT_EQ(ask(200_KiB, false).bytes(), 128_KiB) << "and of the half of those who are not known";
+  EXPECT_EQ(take(128_KiB, MemoryBudget::kUnproven).bytes(), 128_KiB);
   EXPECT_FALSE(ask(200_KiB, false).got.has_value());
   // What a reader has not taken yet counts like what is made for it.
   asked[0].got.reset();
   runtime.settle();
-  EXPECT_EQ(asked[2].bytes(), 192_KiB);
+  EXPECT_EQ(asked[2].bytes(), 80_KiB);
   Peer reader;
-  budget.hold(reader, 256_KiB, 256_KiB, true);
+  budget.hold(reader, 256_KiB, 256_KiB, MemoryBudget::kProven);
   asked[1].got.reset();
   asked[2].got.reset();
-  EXPECT_FALSE(budget.try_reserve(MemoryBudget::records(1, true)).has_value());
-  budget.hold(reader, 256_KiB, 0, true);
-  EXPECT_TRUE(budget.try_reserve(MemoryBudget::records(1, true)).has_value());
+  EXPECT_FALSE(budget.try_reserve(MemoryBudget::records(1, {true})).has_value());
+  budget.hold(reader, 256_KiB, 0, MemoryBudget::kProven);
+  EXPECT_TRUE(budget.try_reserve(MemoryBudget::records(1, {true})).has_value());
   budget.leave(reader);
   budget.leave(giant);
 }
 
 // Everybody has to know a topic's leader, and is told it whole.
 TEST_F(BudgetTest, StalledReadersCannotStarveMetadata) {
-  EXPECT_EQ(ask(512_KiB, false).bytes(), 512_KiB);
+  take(512_KiB, MemoryBudget::kUnproven);
   EXPECT_FALSE(ask(1_KiB, false).got.has_value());
-  EXPECT_EQ(ask(MemoryBudget::for_metadata(200_KiB, false)).bytes(), 200_KiB);
-  EXPECT_EQ(ask(MemoryBudget::for_metadata(200_KiB, false)).bytes(), 200_KiB)
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(200_KiB, {false})).bytes(), 200_KiB);
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(100_KiB, {false})).bytes(), 100_KiB)
       << "not less than it needs";
-  EXPECT_FALSE(ask(MemoryBudget::for_metadata(5_KiB, false)).got.has_value());
-  EXPECT_EQ(ask(MemoryBudget::for_metadata(5_KiB, true)).bytes(), 5_KiB)
+  EXPECT_FALSE(ask(MemoryBudget::for_metadata(5_KiB, {false})).got.has_value());
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(5_KiB, {true})).bytes(), 5_KiB)
       << "who is known to take answers";
   // Nor does a giant stand in its way, unless much of it is not taken.
   asked[1].got.reset();
@@ -106,32 +116,32 @@ TEST_F(BudgetTest, StalledReadersCannotStarveMetadata) {
   for (Asked& one : asked) one.got.reset();
   Peer giant;
   budget.hold(giant, 100_MiB);
-  EXPECT_EQ(ask(MemoryBudget::for_metadata(100_KiB, false)).bytes(), 100_KiB);
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(100_KiB, {false})).bytes(), 100_KiB);
   Peer deaf;
   budget.hold(deaf, 192_KiB, 192_KiB);
-  EXPECT_FALSE(budget.try_reserve(MemoryBudget::for_metadata(5_KiB, false)).has_value());
+  EXPECT_FALSE(budget.try_reserve(MemoryBudget::for_metadata(5_KiB, {false})).has_value());
   budget.leave(deaf);
-  EXPECT_TRUE(budget.try_reserve(MemoryBudget::for_metadata(5_KiB, false)).has_value());
+  EXPECT_TRUE(budget.try_reserve(MemoryBudget::for_metadata(5_KiB, {false})).has_value());
   budget.leave(giant);
 }
 
 TEST_F(BudgetTest, WaitersGetMemoryInOrder) {
-  Asked& first = ask(1_MiB, true);
+  Asked& first = take(1_MiB, MemoryBudget::kProven);
   Asked& second = ask(600_KiB, true);
   Asked& third = ask(600_KiB, true);
-  EXPECT_FALSE(budget.try_reserve(MemoryBudget::records(1, true)).has_value());
+  EXPECT_FALSE(budget.try_reserve(MemoryBudget::records(1, {true})).has_value());
   EXPECT_FALSE(second.got.has_value());
   first.got.reset();
   runtime.settle();
-  EXPECT_EQ(second.bytes(), 600_KiB);
-  EXPECT_EQ(third.bytes(), 424_KiB);
+  EXPECT_EQ(second.bytes(), 448_KiB);
+  EXPECT_EQ(third.bytes(), 224_KiB);
   second.got.reset();
   runtime.settle();
-  EXPECT_EQ(budget.used(), 424_KiB);
+  EXPECT_EQ(budget.used(), 224_KiB);
 }
 
 TEST_F(BudgetTest, AMinimumIsGrantedWhenNearlyFull) {
-  Asked& first = ask(1_MiB - 10, true);
+  Asked& first = take(896_KiB - 10, MemoryBudget::kProven);
   EXPECT_EQ(ask(1_MiB, true).bytes(), MemoryBudget::kGrantMin);
   EXPECT_FALSE(ask(1_MiB, true).got.has_value());
   first.got.reset();
@@ -183,7 +193,7 @@ TEST_F(BudgetTest, NoPeerIsClosedWhileWaitersMakeProgress) {
 }
 
 TEST_F(BudgetTest, TheNumberOfWaitersIsBounded) {
-  Asked& all = ask(1_MiB, true);
+  Asked& all = take(1_MiB, MemoryBudget::kProven);
   for (size_t i = 0; i < MemoryBudget::kClaimsMax; ++i)
     EXPECT_FALSE(ask(1_KiB, true).got.has_value());
   Asked& one_more = ask(1_KiB, true);

@@ -346,8 +346,7 @@ TEST_F(ServerTest, NewRequestsDoNotCountAsReadProgress) {
   send(*deaf, {"b"});
   std::optional<Errc> told;
   runtime.start([&](Task& task) {
-    const auto space =
-        memory.reserve(task, MemoryBudget::records(1_MiB, false), runtime.now() + 6_s);
+    const auto space = memory.reserve(task, MemoryBudget::records(1_MiB, {}), runtime.now() + 6_s);
     told = space ? std::optional<Errc>() : space.error().code;
   });
   for (int i = 0; i < 7; ++i) {

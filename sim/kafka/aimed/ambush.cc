@@ -135,6 +135,17 @@ bool Ambush::lose_entry(uint32_t broker) {
          });
 }
 
+bool Ambush::put_back(uint32_t broker, std::vector<DiskImage>& copies) {
+  if (raft(broker) == nullptr || !harms_.allows_damage(broker)) return false;
+  harms_.note_damage(broker);
+  cut_power(broker);
+  for (uint32_t d = 0; d < copies.size(); ++d)
+    stage.world.disk(stage.cluster.broker(broker), d).image() = std::move(copies[d]);
+  stage.cluster.on_put_back(broker);
+  stage.nemesis.took(KafkaFault::kAmbush);
+  return true;
+}
+
 const Raft* Ambush::raft(uint32_t broker) const {
   const RaftGroup* replica = stage.cluster.replica(broker, key);
   return replica == nullptr ? nullptr : &replica->raft();

@@ -50,6 +50,8 @@ class Ambush {
   bool harm(uint32_t broker, const std::function<bool(const WalFrame&)>& meant);
   /// The same for the frames of `entry`.
   bool lose_entry(uint32_t broker);
+  /// Cuts the power, and replaces the disks. False if the promise does not cover damage now.
+  bool put_back(uint32_t broker, std::vector<DiskImage>& copies);
 
   // The steps look with these. A broker without a running replica has an empty log.
 

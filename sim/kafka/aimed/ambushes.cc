@@ -3,6 +3,7 @@
 
 #include "node/shard/shard.h"
 #include "sim/kafka/aimed/ambush.h"
+#include "sim/kafka/aimed/node_strikes.h"
 #include "storage/promises.h"
 #include "storage/store.h"
 
@@ -18,7 +19,7 @@ void lose_entry_of(Ambush& a, uint32_t victim) {
 }
 
 void commit_without(Ambush& a, const Ambush::Brokers& lagging) {
-  a.hold(a.leader, lagging);
+  a.then([&a, lagging] { a.hold(a.leader, lagging); });
   a.await("an entry is committed that some lack", [&a, lagging] {
     a.entry = {};
     for (const uint32_t broker : lagging) a.entry = std::max(a.entry, a.last(broker) + 1);
@@ -301,6 +302,107 @@ void lay_lost_deletion(Ambush& a) {
   });
 }
 
+// The first start after a copy is put back. The victim then starts again from the copy.
+enum class Detour : uint8_t { kNone, kEmptyDisks, kSecondUnmounted, kOnlySecondIsOld };
+
+Detour draw_detour(Ambush& a, uint32_t victim) {
+  const NodeId node = a.stage.cluster.broker(victim);
+  World& world = a.stage.world;
+  Stream& draws = a.stage.draws(a.fault);
+  if (world.disk_count(node) > 1 && &a.disk(victim) == &world.disk(node, 1))
+    return static_cast<Detour>(draws.draw(4, "the first start"));
+  return draws.hits(1, 3, "the first start") ? Detour::kEmptyDisks : Detour::kNone;
+}
+
+// The other follower remembers how far the victim had come, also after a power cut. The manual
+// promises that for a copy that is five seconds old.
+void lay_put_back(Ambush& a) {
+  if (!has_shape(a, 2, 0)) return;
+  const uint32_t victim = a.followers[0];
+  const uint32_t witness = a.followers[1];
+  World& world = a.stage.world;
+  const NodeId node = a.stage.cluster.broker(victim);
+  const bool has_controllers = a.stage.cluster.controller_count() == 3;
+  const Detour detour = draw_detour(a, victim);
+  const auto copy = [=, &a, &world](uint32_t d) {
+    return copy_of(world.disk(node, d), a.stage.draws(a.fault));
+  };
+  const auto first = std::make_shared<std::vector<DiskImage>>();
+  const auto later = std::make_shared<std::map<uint32_t, DiskImage>>();
+  for (uint32_t d = 0; d < world.disk_count(node); ++d) {
+    const bool is_empty =
+        detour == Detour::kEmptyDisks || (detour == Detour::kSecondUnmounted && d == 1);
+    first->push_back(is_empty ? DiskImage() : copy(d));
+    if (is_empty || (detour == Detour::kOnlySecondIsOld && d == 1)) later->emplace(d, copy(d));
+  }
+  // Without two of its controllers, the victim cannot register again.
+  if (has_controllers && detour == Detour::kNone)
+    a.then([=, &a] {
+      for (const uint32_t broker : {0U, 1U, victim}) a.cut_power(broker);
+      a.start(victim);
+    });
+  a.wait(5_s);
+  commit_without(a, {witness});
+  a.await("the copy is put back", [=, &a] {
+    if (detour == Detour::kOnlySecondIsOld) first->front() = copy(0);
+    return a.put_back(victim, *first);
+  });
+  a.then([=, &a] {
+    a.sever(a.leader, a.followers);
+    if (a.stage.draws(a.fault).hits(1, 2, "the witness restarts")) a.cut_power(witness);
+    for (const uint32_t broker : a.followers) a.start(broker);
+    if (has_controllers && detour == Detour::kNone)
+      for (const uint32_t broker : {0U, 1U}) a.start(broker);
+  });
+  if (detour != Detour::kNone) {
+    a.wait(detour == Detour::kEmptyDisks ? 3_s : 1_s);
+    a.then([=, &a, &world] {
+      a.cut_power(victim);
+      for (auto& [d, image] : *later) world.disk(node, d).image() = std::move(image);
+      a.stage.cluster.on_put_back(victim);
+      a.start(victim);
+    });
+  }
+  a.wait(3_s);
+}
+
+// Gives up if another fault begins, and fails the run if `holds` does not within `timeouts`. A
+// start also waits two seconds for the seeds that are down.
+void require(Ambush& a, std::string_view what, int timeouts, std::function<bool()> holds) {
+  const Duration limit = a.raft(a.leader)->options().election_timeout_max * timeouts + 3_s;
+  const auto check = [=, &a, due = std::optional<Instant>()]() mutable {
+    const Instant now = a.stage.world.now();
+    const auto others = [&](const Fault& f) { return f.id != a.fault.id && f.at <= now; };
+    if (holds() || std::ranges::any_of(a.stage.nemesis.faults(), others)) return true;
+    if (!due) due = now + limit;
+    if (now < *due) return false;
+    a.stage.world.fail_run(
+        violated("I-L9 leaders serve",
+                 "the controllers have no majority, and after {} ms it is not true of {} that {}",
+                 limit.ms(), a.key.text(), what)
+            .about(subject::log(a.key.text())));
+    return true;
+  };
+  a.await(what, check, 60_s);
+}
+
+// One of three controllers runs. The restarted broker has to vote, and must not stay the leader.
+void lay_unregistered(Ambush& a) {
+  if (!has_shape(a, 2, 3) || a.stage.cluster.controller_count() != 3) return;
+  const uint32_t victim = a.followers[0];
+  const uint32_t other = a.followers[1];
+  a.wait(300_ms);
+  a.then([=, &a] {
+    for (const uint32_t broker : {0U, 1U, victim}) a.cut_power(broker);
+    a.start(victim);
+  });
+  require(a, "the restarted replica follows", 2,
+          [=, &a] { return a.raft(victim) != nullptr && a.raft(victim)->leader(); });
+  commit_without(a, {other});
+  a.then([&a] { a.sever(a.leader, a.followers); });
+  require(a, "a serving broker leads", 6, [=, &a] { return a.leads(other); });
+}
+
 }  // namespace
 
 void lay_plan(Ambush& ambush) {
@@ -327,6 +429,10 @@ void lay_plan(Ambush& ambush) {
       return lay_lost_shard(ambush);
     case Plan::kLostDeletion:
       return lay_lost_deletion(ambush);
+    case Plan::kPutBack:
+      return lay_put_back(ambush);
+    case Plan::kUnregistered:
+      return lay_unregistered(ambush);
   }
 }
 

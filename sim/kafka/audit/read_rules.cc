@@ -160,8 +160,10 @@ Verdict check_position(const Reading& read, const FetchRequest::Partition& asked
   const Offset from = asked.fetch_offset;
   if (Verdict wrong = check_leader_epoch(read, asked.current_leader_epoch, answer.error_code))
     return wrong;
-  if (answer.error_code == ErrorCode::kOffsetOutOfRange && read.window.steady &&
-      from >= log.start_at(read.window.last).most && from <= log.end_at(read.window.first))
+  // What any replica had applied counts, because the broker may have been deposed.
+  if (answer.error_code == ErrorCode::kOffsetOutOfRange &&
+      from >= log.start_at(read.window.last).most &&
+      from <= log.end_at(log.index_by(read.call.sent)))
     return read.wrong(Rule::kWronglyRefused,
                       fmt::format("calls offset {} out of range", from.value),
                       "includes that offset", from);
@@ -231,8 +233,8 @@ Verdict check_fetch(const Evidence& evidence, const Call<FetchRequest>& call) {
   if (call.response->error_code != ErrorCode::kNone) return std::nullopt;
   const auto asked = items_of(call.request.topics);
   const auto answers = items_of(call.response->responses);
-  // Within a session, both omit what has not changed.
-  if (call.request.session_epoch <= 0)
+  // Within a session, both omit what has not changed. A throttled response may omit everything.
+  if (call.request.session_epoch <= 0 && (!answers.empty() || call.response->throttle_time_ms == 0))
     if (Verdict wrong = check_places(evidence, call, "Fetch", asked, answers)) return wrong;
   size_t bytes = 0;
   size_t largest = 0;

@@ -71,10 +71,19 @@ Verdict check_acknowledged(const Exchange& call, const Ledger& log, const BatchV
   return wrong(Rule::kNotRefused, "had ended the epoch or the transaction of that batch");
 }
 
-// The next batch of a producer, and a retry of its last five, are never out of order.
+// The next batch of a producer, and a retry of its last five, are never out of order. A deposed
+// leader cannot tell.
 Verdict check_out_of_order(const Exchange& call, const Ledger& log, const BatchView& sent) {
   constexpr size_t kRetriable = 5;
   const Window window = call.window(log);
+  if (std::ranges::any_of(log.entries, [&](const Applied& entry) {
+        return entry.term > window.last_term && entry.by < call.sent;
+      }))
+    return refuted(Rule::kWronglyRefused, call,
+                   fmt::format("refuses {} as out of order in term {}", text_of_batch(sent),
+                               window.last_term.value),
+                   log, "had entries of a later term")
+        .about(subject::producer(sent.producer_id().value));
   const auto producers = log.producers_at(window.last);
   const auto known = producers.find(sent.producer_id());
   if (!window.idle || known == producers.end() || known->second.is_unknown ||

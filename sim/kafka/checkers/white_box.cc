@@ -17,6 +17,12 @@ namespace taffrail::sim {
 
 WhiteBox::WhiteBox(SimCluster& cluster) : cluster_(cluster) {
   cluster_.on_step = [this](const PartitionKey& key, const RaftSent* sent) { look(key, sent); };
+  // Such a broker cannot know what it has lost until it meets another.
+  cluster_.on_put_back = [this](uint32_t broker) {
+    for (auto& [key, group] : groups_)
+      for (const auto& [id, stay] : group.joined)
+        if (id.node == id_of_broker(broker)) group.forget(id);
+  };
   losses_.committed = [this] {
     std::map<PartitionKey, LossJudge::Committed> all;
     for (const auto& [key, group] : groups_)
@@ -27,6 +33,7 @@ WhiteBox::WhiteBox(SimCluster& cluster) : cluster_(cluster) {
 
 WhiteBox::~WhiteBox() {
   cluster_.on_step = nullptr;
+  cluster_.on_put_back = nullptr;
   *self_ = nullptr;
 }
 
@@ -353,6 +360,14 @@ void WhiteBox::rewind(const Commits& then) {
   }
 }
 
+void WhiteBox::Group::forget(const ReplicaId& replica) {
+  checker.forget(replica);
+  claimed.erase(replica);
+  on_medium.erase(replica);
+  promised.erase(replica);
+  last.erase(replica.node);
+}
+
 void WhiteBox::Group::note_departed(const Assignment& assignment) {
   if (assignment.finished.empty()) return;
   for (const auto& [id, stay] : joined)
@@ -399,11 +414,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     reached = std::max(known->second == stay ? reached : 0, view.raft->configuration().revision);
     if (known->second == stay) continue;
     known->second = stay;
-    group.checker.forget(view.id);
-    group.claimed.erase(view.id);
-    group.on_medium.erase(view.id);
-    group.promised.erase(view.id);
-    group.last.erase(view.id.node);
+    group.forget(view.id);
   }
   note_leaders(group, key);
   if (sent != nullptr) {

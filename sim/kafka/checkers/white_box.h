@@ -112,6 +112,8 @@ class WhiteBox {
     /// Begins the checks of Raft anew. If the log has lost its end, other entries may take the ids
     /// from `cut` on. The checksums of all other entries still hold.
     void restart_checks(std::optional<LogIndex> cut);
+    /// Drops what the replica has stored and promised.
+    void forget(const ReplicaId& replica);
     void note_departed(const Assignment& assignment);
     /// A departed replica is compared with the others again once it leads or follows a leader.
     void omit_departed(std::vector<ReplicaView>& views);

@@ -55,17 +55,20 @@ class DrawnMembers final : public DrawnActivity {
   void heartbeat(Client& c, Member& member);
   void consumer_heartbeat(Client& c, Member& member);
   void commit(Client& c, const Place& place);
+  void commit_in_transaction(Client& c, const Place& place);
   void leave(Client& c, Member& member);
   void administer(Client& c);
 
   const std::string topic_;
   std::deque<Member> members_;
   int64_t counter_ = 0;
+  bool uses_transactions_ = false;
 };
 
 void DrawnMembers::start() {
   Stream& draws = world_.stream(StreamKind::kWorkload, kFirstDrawnMemberStream - 1);
   const uint64_t protocols = draws.draw(5, "protocols");
+  uses_transactions_ = draws.hits(1, 2, "transactions");
   const int64_t count = draws.draw_between(2, 4, "members");
   for (int64_t i = 0; i < count; ++i) {
     Member& member = members_.emplace_back();
@@ -85,6 +88,7 @@ void DrawnMembers::step(Client& c, Member& member) {
   if (partition_count() == 0) return;
   const uint64_t drawn = member.is_in ? c.draws.draw(100, "step") : 0;
   if (drawn >= 97) return leave(c, member);
+  if (drawn >= 91 && uses_transactions_) return commit_in_transaction(c, claimed(c, member));
   if (drawn >= 77) return commit(c, claimed(c, member));
   if (drawn >= 74) {
     const Duration session = member.is_classic
@@ -233,6 +237,24 @@ void DrawnMembers::commit(Client& c, const Place& place) {
   } while (c.draws.hits(1, 4, "another partition"));
   const bool is_old = c.draws.hits(1, 4, "an old version");
   (void)tell(c, request, !is_old ? 9 : place.instance ? 7 : 2);
+}
+
+// A member that has missed a rebalance must be fenced here too.
+void DrawnMembers::commit_in_transaction(Client& c, const Place& place) {
+  const std::string id = fmt::format("drawn-member-{}", ++counter_);
+  const uint32_t broker = coordinator_for(c, id, protocol::CoordinatorType::kTransaction);
+  protocol::InitProducerIdRequest init;
+  init.transactional_id = id;
+  init.transaction_timeout_ms = 1'000;
+  const auto own = ask(c, broker, init, 4);
+  if (!own || own->error_code != ErrorCode::kNone) return;
+  protocol::TxnOffsetCommitRequest request{id, kDrawnGroup, own->producer_id, own->producer_epoch};
+  request.generation_id = std::max(place.epoch - one_of(c, {0, 1}, "generations behind"), 1);
+  request.member_id = place.id;
+  request.group_instance_id = place.instance;
+  request.topics.push_back({topic_, id_of_topic(topic_), {{0, Offset(++counter_), -1, ""}}});
+  (void)tell(c, request, 5);
+  (void)ask(c, broker, protocol::EndTxnRequest{id, own->producer_id, own->producer_epoch, true}, 5);
 }
 
 // A process that has left, or has died without a word, comes back as a new member.

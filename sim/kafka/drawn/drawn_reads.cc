@@ -4,6 +4,7 @@
 #include "base/internal_topics.h"
 #include "controller/controller.h"
 #include "controller/coordinator_partitions.h"
+#include "record/builder.h"
 #include "sim/kafka/audit/items.h"
 #include "sim/kafka/drawn/drawn_activity.h"
 #include "sim/kafka/streams.h"
@@ -93,6 +94,8 @@ class DrawnReads final : public DrawnActivity {
             log.entries.back().term <= group->term() || deposed_.size() >= 4 ||
             world_.now() >= Instant{} + options_.length || !deposed_.insert(key).second)
           continue;
+        if (log.topic == kDrawnTopic)
+          spawn("drawn/returner", [this, i, &log](Client& c) { return_to_deposed(c, i, log); });
         spawn("drawn/doubter", [this, i, &log, term = group->term()](Client& c) {
           if (!finds_nothing_to_delete(c, i, log)) return;
           const RaftGroup* now = cluster_.replica(i, log.key);
@@ -102,6 +105,38 @@ class DrawnReads final : public DrawnActivity {
                       .about(subject::log(log.key.text())));
         });
       }
+  }
+
+  // A client that has written to the successor comes back to the old leader. It reads there, and
+  // writes a batch whose predecessors the successor might have.
+  void return_to_deposed(Client& c, uint32_t broker, const Ledger& log) {
+    constexpr int64_t kUnusedProducer = int64_t{1} << 50;
+    const auto write = [&](uint32_t to, const BatchOptions& header, int records, int32_t wait_ms) {
+      BatchBuilder batch(header);
+      for (int i = 0; i < records; ++i) batch.add(c.runtime.wall_now().ms, "key", "value");
+      protocol::ProduceRequest request =
+          produce_request({log.topic, log.key.partition}, batch.finish());
+      request.timeout_ms = wait_ms;
+      (void)ask(c, to, request, 9, 1_s);
+    };
+    const std::optional<uint32_t> successor = cluster_.leader_of(log.key);
+    if (!successor || successor == broker) return;
+    const ProducerId producer(kUnusedProducer + log.entries.back().term.value * 16 + broker);
+    write(*successor, {}, 20, 500);
+    protocol::FetchRequest request;
+    request.topics.emplace_back().topic = log.topic;
+    auto& partition = request.topics[0].partitions.emplace_back();
+    partition.partition = log.key.partition;
+    partition.fetch_offset = log.end_at(Ledger::kEnd);
+    ++reached_["returns to a deposed leader"];
+    if (c.draws.hits(1, 2, "it reads"))
+      return (void)ask(c, broker, request, version_from<decltype(request)>(c, 0, 12), 1_s);
+    for (const int32_t sequence : {0, 5})
+      write(broker,
+            {.producer_id = producer,
+             .producer_epoch = ProducerEpoch(0),
+             .base_sequence = Sequence(sequence)},
+            1, 1);
   }
 
   bool finds_nothing_to_delete(Client& c, uint32_t broker, const Ledger& log) {

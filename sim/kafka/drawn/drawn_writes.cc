@@ -51,6 +51,7 @@ class DrawnWrites final : public DrawnActivity {
   void produce(Client& c, Writer& writer);
   void commit_offsets(Client& c, Writer& writer);
   void end(Client& c, Writer& writer);
+  Result<> end_late(Client& c, std::vector<Connection>& dialled);
   void delete_records(Client& c);
   std::optional<Violation> find_overdue(bool tombstones_too);
 
@@ -74,6 +75,14 @@ void DrawnWrites::start() {
     add_client("drawn/writer", options_.operations / (i < 2 ? 2 : 4),
                [this, &writer](Client& c) { step(c, writer); });
   }
+  if (!draws.hits(1, 3, "a late EndTxn")) return;
+  spawn("drawn/late", [this](Client& c) {
+    while (rest(c, options_.length / 6)) {
+      std::vector<Connection> dialled;
+      if (!topic_.is_zero()) (void)end_late(c, dialled);
+      for (const Connection& connection : dialled) connection->close(c.task);
+    }
+  });
 }
 
 void DrawnWrites::step(Client& c, Writer& writer) {
@@ -304,6 +313,48 @@ void DrawnWrites::end(Client& c, Writer& writer) {
   outcome.group_id = kDrawnOffsets;
   outcome.topics.reset();
   (void)ask(c, coordinator_for(c, kDrawnOffsets, CoordinatorType::kGroup), outcome, 7);
+}
+
+// A producer of version 1 gives a connection up, repeats its EndTxn on a new one, and begins its
+// next transaction. Then the first EndTxn arrives. The client's id keeps others from repeating it.
+Result<> DrawnWrites::end_late(Client& c, std::vector<Connection>& dialled) {
+  const std::string id = "drawn-late";
+  const uint32_t broker = coordinator_for(c, id, CoordinatorType::kTransaction);
+  const client::ClusterOptions access = cluster_.bootstrap();
+  const auto dial = [&]() -> Result<> {
+    dialled.push_back(TRY(client::KafkaConnection::dial(c.task, c.runtime, access.bootstrap[broker],
+                                                        access.connection, c.in(timeout_))));
+    return {};
+  };
+  TRY(dial());
+  protocol::InitProducerIdRequest init;
+  init.transactional_id = id;
+  init.transaction_timeout_ms = static_cast<int32_t>((2_s + timeout_).ms());
+  const auto own = TRY(dialled[0]->call(c.task, init, c.in(timeout_), 4));
+  TRY(client::check_code(own.error_code, id));
+  protocol::AddPartitionsToTxnRequest add;
+  add.v3_and_below_transactional_id = id;
+  add.v3_and_below_producer_id = own.producer_id;
+  add.v3_and_below_producer_epoch = own.producer_epoch;
+  add.v3_and_below_topics = {{kDrawnTopic, {0}, {}}};
+  const auto begin = [&]() -> Result<> {
+    const auto added = TRY(dialled.back()->call(c.task, add, c.in(timeout_), 3));
+    const auto told = items_of(added.results_by_topic_v3_and_below);
+    return client::check_code(told.at(0).fields->partition_error_code, id);
+  };
+  TRY(begin());
+  TRY(dial());
+  const protocol::EndTxnRequest end{id, own.producer_id, own.producer_epoch,
+                                    c.draws.hits(1, 2, "it commits")};
+  TRY(client::check_code(TRY(dialled[1]->call(c.task, end, c.in(timeout_), 4)).error_code, id));
+  TRY(c.runtime.sleep_for(c.task, (timeout_ - 400_ms) / 2 + 1_ms));
+  TRY(begin());
+  ++reached_["late ends of transactions"];
+  if (TRY(dialled[0]->call(c.task, end, c.in(timeout_), 4)).error_code == ErrorCode::kNone)
+    blame(violated("I-T13 abandoned connections",
+                   "n{} lets a delayed EndTxn of {} end the next transaction", broker + 1, id)
+              .about(subject::producer(own.producer_id.value)));
+  return {};
 }
 
 void DrawnWrites::delete_records(Client& c) {

@@ -14,6 +14,7 @@
 #include "protocol/messages/init_producer_id.h"
 #include "record/builder.h"
 #include "sim/kafka/aimed/node_strikes.h"
+#include "sim/kafka/drills/slow_readers.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {
@@ -379,6 +380,7 @@ void resume_retention(SimCluster& cluster) {
 }
 
 std::optional<Violation> run_drill(Drill drill, World& world) {
+  if (drill == Drill::kSlowReaders) return run_slow_readers(world);
   ClusterOptions options;
   options.brokers = drill == Drill::kEmptySeeds ? 5 : 3;
   options.seeds = drill == Drill::kEmptySeeds ? 2 : 3;

@@ -1,5 +1,5 @@
-// Operations that make a cluster forget, which the oracles of a run could not judge. Each drill has
-// a small cluster of its own, and its own oracles.
+// Operations that make a cluster forget, and loads, which the oracles of a run could not judge.
+// Each drill has a small cluster of its own, and its own oracles.
 #pragma once
 
 #include "sim/kafka/cluster.h"
@@ -16,6 +16,8 @@ enum class Drill : uint8_t {
   kEmptySeeds,
   /// Two empty machines repeat a restore under the same name, and the third node returns.
   kReusedName,
+  /// Consumers catch up over a slow link, beside a client that must not wait (slow_readers.h).
+  kSlowReaders,
 };
 
 /// `world` must be empty.

@@ -67,8 +67,17 @@ Result<> Orphan::open_transaction(Client& c, client::CoordinatorLink& link) {
   const auto& told = answer.responses.at(0).partition_responses.at(0);
   if (told.error_code != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable);
   // The transaction has to end whether or not this takes effect, at the latest by its timeout.
-  (void)client::Admin(c.view).delete_topic(c.task, std::string(kTransactionsTopic), c.in(5_s));
   orphaned_ = told.base_offset;
+  if (!client::Admin(c.view).delete_topic(c.task, std::string(kTransactionsTopic), c.in(5_s))) {
+    world_.after({}, [this] { cluster_.force_deletion_of_transactions(); });
+    return {};
+  }
+  client::Admin committed(c.view, protocol::IsolationLevel::kReadCommitted);
+  if (const auto read = committed.offsets(c.task, place_, c.in(2_s));
+      read && read->end <= *orphaned_)
+    blame(violated("I-T14 no deletion under a transaction",
+                   "{} was deleted while a transaction was open in {}", kTransactionsTopic,
+                   place_.text()));
   return {};
 }
 

@@ -7,7 +7,9 @@
 #include "admin/undelete.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/transactional_producer.h"
+#include "controller/controller.h"
 #include "node/shard/shard.h"
+#include "record/builder.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {
@@ -34,9 +36,11 @@ class TrashDrill final : public ClientActivity {
   void move();
   void cut_power();
   bool damage_segment(uint32_t broker);
-  uint32_t harm();
+  uint32_t harm(uint32_t most);
+  uint32_t mislead_leader();
   Result<> judge_copy(Client& c, int32_t partition, bool is_complete);
   Result<> undelete(Client& c, bool must_be_complete);
+  void crowd_disks_during_copy();
   size_t logs_left() const;
   bool has_files() const;
   void empty_trash();
@@ -48,6 +52,7 @@ class TrashDrill final : public ClientActivity {
   std::array<Offset, kPartitions> ends_ = {};  ///< After the last acknowledged record of any kind.
   std::array<int32_t, kPartitions> epochs_ = {};  ///< The leader epochs at the deletion.
   int64_t serial_ = 0;
+  uint64_t value_bytes_max_ = 1'500;
 };
 
 void TrashDrill::as_client(const std::function<Result<>(Client&)>& body) {
@@ -71,7 +76,7 @@ Result<> TrashDrill::send(Client& c, auto& producer, bool counts) {
     const auto partition = static_cast<int32_t>(++serial_ % kPartitions);
     const std::string key = std::to_string(serial_);
     client::Record record{
-        key, std::string(draws_.draw(1'500, "bytes"), 'v'), {{"of", key}}, serial_};
+        key, std::string(draws_.draw(value_bytes_max_, "bytes"), 'v'), {{"of", key}}, serial_};
     if (draws_.hits(1, 8, "a tombstone")) record.value.reset();
     client::Delivery delivery =
         TRY(producer.send(c.task, topic_, partition, record, 0, c.in(30_s)));
@@ -117,6 +122,32 @@ void TrashDrill::move() {
   settle();
 }
 
+// Gives the leader of the first partition the longest log, which nobody else will have. Returns it.
+uint32_t TrashDrill::mislead_leader() {
+  const uint32_t leader = cluster_.leader_of({id_, 0}).value_or(0);
+  const NodeId node = cluster_.broker(leader);
+  for (uint32_t i = 0; i < kBrokers; ++i)
+    if (i != leader) world_.net().block(node.value, cluster_.broker(i).value);
+  as_client([this, leader](Client& c) -> Result<> {
+    const Connection connection = TRY(connect(c, leader));
+    for (int i = 0; i < 20; ++i) {
+      BatchBuilder batch;
+      batch.add(0, "lost", "lost");
+      protocol::ProduceRequest request = produce_request({topic_, 0}, batch.finish());
+      request.acks = 1;
+      TRY(connection->call(c.task, request, c.in(30_s), 12));
+    }
+    return {};
+  });
+  world_.power_cut(node);
+  for (uint32_t i = 0; i < kBrokers; ++i) {
+    if (i == leader) continue;
+    world_.net().reset_connections(node.value, cluster_.broker(i).value, draws_);
+    world_.net().unblock(node.value, cluster_.broker(i).value);
+  }
+  return leader;
+}
+
 void TrashDrill::cut_power() {
   for (uint32_t i = 0; i < kBrokers; ++i) world_.power_cut(cluster_.broker(i));
   for (uint32_t i = 0; i < kBrokers; ++i) {
@@ -135,8 +166,8 @@ bool TrashDrill::damage_segment(uint32_t broker) {
 }
 
 // Returns the number of harms. The trash survives one, as a partition does.
-uint32_t TrashDrill::harm() {
-  const auto harms = static_cast<uint32_t>(draws_.draw(4, "harms"));
+uint32_t TrashDrill::harm(uint32_t most) {
+  const auto harms = static_cast<uint32_t>(draws_.draw(most + 1, "harms"));
   for (uint32_t i = 0; i < harms; ++i) {
     const uint32_t broker = any_broker();
     if (draws_.hits(1, 2, "damage") && damage_segment(broker)) continue;
@@ -199,6 +230,35 @@ Result<> TrashDrill::undelete(Client& c, bool must_be_complete) {
   return {};
 }
 
+// Once all brokers know the new topic, the command pauses, and other files fill the disks.
+void TrashDrill::crowd_disks_during_copy() {
+  for (uint32_t i = 0; i < kBrokers; ++i) {
+    if (!cluster_.serving(i)) return;
+    if (cluster_.node(i)->controller()->image().find_topic(topic_) == nullptr)
+      return world_.after(200_us, [this] {
+        if (!stopped()) crowd_disks_during_copy();
+      });
+  }
+  const auto each_broker = [this](const std::function<void(SimDisk&, uint32_t)>& act) {
+    for (uint32_t i = 0; i < kBrokers; ++i)
+      act(world_.disk(cluster_.broker(i)), cluster_.broker(i).value);
+  };
+  const uint32_t command = cluster_.client(0).value;
+  each_broker([&](SimDisk& disk, uint32_t broker) {
+    world_.net().block(command, broker);
+    disk.limit_space(disk.image().used_bytes() / 10);
+  });
+  ++reached_["undeletes on full disks"];
+  world_.after(700_ms, [=, this, before = logs_left()] {
+    if (logs_left() < before)
+      blame(violated("I-M21 undelete", "the brokers delete the source of a running undelete"));
+    each_broker([&](SimDisk& disk, uint32_t broker) {
+      disk.unlimit_space();
+      world_.net().unblock(command, broker, /*at_once=*/true);
+    });
+  });
+}
+
 size_t TrashDrill::logs_left() const {
   size_t left = 0;
   for (uint32_t i = 0; i < kBrokers && cluster_.serving(i); ++i)
@@ -256,9 +316,14 @@ void TrashDrill::start() {
   if (draws_.hits(1, 2, "an open transaction")) write(Ending::kOpen);
   settle();
   // One broker misses the last records and the deletion.
-  const NodeId away = cluster_.broker(any_broker());
-  world_.kill(away);
+  const bool diverges = !look() && draws_.hits(1, 3, "its log diverges");
+  const NodeId away = cluster_.broker(diverges ? mislead_leader() : any_broker());
+  if (!diverges) world_.kill(away);
+  // A restart finds more entries than the trash keeps in the write-ahead log.
+  const bool has_long_tail = draws_.hits(1, 3, "a long tail");
+  if (has_long_tail) value_bytes_max_ = 150'000;
   write(Ending::kPlain);
+  value_bytes_max_ = 1'500;
   if (draws_.hits(1, 4, "an open transaction at the end")) write(Ending::kOpen);
   as_client([this](Client& c) -> Result<> {
     for (int32_t p = 0; p < kPartitions; ++p)
@@ -267,11 +332,14 @@ void TrashDrill::start() {
     return client::Admin(c.view).delete_topic(c.task, topic_, c.in(30_s));
   });
   world_.restart(away);
+  if (has_long_tail) cut_power();
   settle();
   world_.run_for(1'500_ms);
-  const uint32_t harms = harm();
+  // A partial copy may take the divergent records.
+  const uint32_t harms = harm(diverges ? 1 : 3);
   if (draws_.hits(1, 2, "a power cut")) cut_power();
   world_.run_for(200_ms);
+  if (draws_.hits(1, 3, "full disks")) crowd_disks_during_copy();
   as_client([this, harms](Client& c) { return undelete(c, harms <= 1); });
   empty_trash();
 }

@@ -31,7 +31,9 @@ RunReport run_drills(const Scenario& scenario, const RunSettings& settings,
   };
   run("end.drill", [&](World& world) {
     const auto drill = settings.get<Drill>("end.drill");
-    report.reached[drill == Drill::kEmptySeeds ? "emptied seeds" : "restores"] = 1;
+    report.reached[drill == Drill::kEmptySeeds    ? "emptied seeds"
+                   : drill == Drill::kSlowReaders ? "slow readers"
+                                                  : "restores"] = 1;
     return run_drill(drill, world);
   });
   run("end.trash_drill", [&](World& world) { return run_trash_drill(world, report.reached); });

@@ -15,6 +15,7 @@
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/controllers.h"
 #include "sim/kafka/themes/fragile.h"
+#include "sim/kafka/themes/promises.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
@@ -266,6 +267,8 @@ constexpr RunSetting kRunSettings[] = {
     // What the client of sim/kafka/workloads/clerk.h does with the topic of the queues' workers.
     word_setting("clients.clerk", kClerkWords,
                  [](const Scenario& s) { return has_bookkeeper(s) && !has_queues(s); }),
+    // The plain writers send 20 times as many records, with acks=1, and may lose none.
+    switch_setting("clients.acks_one", has_only_planned_changes),
     // The client of sim/kafka/drills/stuck.h runs.
     switch_setting("clients.stuck",
                    [](const Scenario& s) { return broker_that_goes(s) && !has_logins(s); }),
@@ -396,7 +399,7 @@ constexpr RunSetting kRunSettings[] = {
     // After the verdict, a replica commits an altered entry. 1: of a partition; 2: of group 0.
     number_setting("end.two_histories", 0, 0, 2, damages_a_minority, now_and_then<12, 1, 2>),
     // A cluster of its own goes through this Drill (sim/kafka/drills/drills.h).
-    number_setting("end.drill", 0, 0, 4, nullptr, now_and_then<32, 1, 4>),
+    number_setting("end.drill", 0, 0, 5, nullptr, now_and_then<32, 1, 5>),
     switch_setting("end.trash_drill", nullptr, now_and_then<40, 1, 1>),
     // Likewise, through this LossDrill (sim/kafka/drills/loss_drills.h).
     number_setting("end.loss_drill", 0, 0, 12, nullptr, now_and_then<12, 1, 12>),

@@ -39,6 +39,7 @@ Result<> Procedure::elect(const PartitionKey& key) {
   const client::TopicPartition of{history_.topics[key.topic].name, key.partition};
   return insist("elect a leader", [&]() -> Result<> {
     if (sites_.cluster(at_).leader_of(key)) return {};
+    sites_.losses(at_).write_off({});
     TRY(client::Admin(c_.at(at_)).elect_unclean(c_.task, of, soon()));
     return require(false, of.text() + " has no leader yet");
   });

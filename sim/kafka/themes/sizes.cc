@@ -11,6 +11,7 @@
 #include "sim/kafka/themes/controllers.h"
 #include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/placement.h"
+#include "sim/kafka/themes/promises.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/themes.h"
@@ -130,7 +131,7 @@ Scenario small_scenario(uint64_t seed) {
   Trace unused;
   Tape tape(seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "small scenario"});
-  if (draw_placement(s, tape)) {
+  if (draw_placement(s, tape) || draw_promise(s, tape)) {
     quicken(s, draws);
     return s;
   }

@@ -177,6 +177,9 @@ void BucketJudge::check_commits(const Backup& backup, Instant asked) {
     const Commit& commit = history_.commits[i];
     if (commit.site != backup.site) continue;
     const Place* own = commit.place ? &*commit.place : nullptr;
+    // find_branch() has judged a partition whose objects cannot be read.
+    if (own != nullptr && backup.find(own->key) != nullptr && !backup.branches.contains(own->key))
+      continue;
     const bool has_offset = includes(backup, own).value_or(false);
     std::string wrong;
     if (commit.acknowledged < asked && !has_offset) wrong = "which was acknowledged earlier";

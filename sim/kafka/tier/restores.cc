@@ -157,7 +157,8 @@ Result<> BackingUp::check_orders(const Topic& orders) {
   return insist("see the earlier topic end at the cut", [&]() -> Result<> {
     const Offset end =
         TRY(admin::end_of_epoch(c_.task, c_.at(orders.site), {orders.name, 0}, 1, c_.in(3_s)));
-    return require(end == history_.log(key).state.fork,
+    // Another operator may have trimmed the topic beyond the cut.
+    return require(end == std::max(history_.log(key).state.fork, history_.log(key).start),
                    fmt::format("its first epoch ends at offset {}", end.value));
   });
 }

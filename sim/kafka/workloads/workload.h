@@ -45,6 +45,8 @@ struct WorkloadOptions {
   bool alters_topic = false;
   bool bursts = false;        ///< Half of the writers send several batches at a time.
   bool is_idempotent = true;  ///< Most writers are idempotent.
+  /// All writers use acks=1, and may lose nothing, because no leader fails.
+  bool only_leader_acks = false;
 };
 
 /// One per scenario; lives on the cluster's client machines.

@@ -158,7 +158,8 @@ void judge_mirrors(const MirrorReply& described, Findings& findings) {
                     "the topic is read-only until its restore ends; see `taffrail tier status`");
     else if (topic.mirror.follows(CopyOrigin::kTrash))
       findings.note("undelete unfinished", topic.name,
-                    "the topic is read-only until `taffrail topic undelete` has filled it");
+                    "the topic is read-only until `taffrail topic undelete` has filled it; if that "
+                    "command has ended, run `taffrail topic rm --purge` on it, and undelete again");
     else if (topic.follows())
       judge_following_topic(topic, findings);
   }

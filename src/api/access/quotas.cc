@@ -184,10 +184,12 @@ Quotas::Taken Quotas::take(const QuotaLimit& limit, const std::vector<int64_t>& 
       b.paid = std::max(b.paid, now) + price(amount, limit);
     } else {
       if (strictly) {
-        taken.throttle = over(b, limit, 0, now);
+        taken.throttle = std::max(over(b, limit, 0, now), b.paid - (now + kBurst));
         if (taken.throttle > kOverdraftMax) break;
       }
-      taken.throttle = over(b, limit, amount, now);
+      // The window forgets an overdraft, which a client that reconnects has not waited for.
+      if (limit.kind == QuotaKind::kFetch) b.paid = std::max(b.paid, now) + price(amount, limit);
+      taken.throttle = std::max(over(b, limit, amount, now), b.paid - (now + kBurst));
       if (limit.kind == QuotaKind::kConnection && taken.throttle > Duration{}) {
         (void)over(b, limit, -amount, now);
         break;

@@ -122,7 +122,7 @@ std::string serve_mirror_request(Task& task, const Request& request, ByteView by
   if (peek_mirror_action(bytes) != MirrorAction::kChange) return reply;
   // The dispatcher would drop a response for which it has no memory, and run the change again.
   const MemoryBudget::Space space =
-      MemoryBudget::for_metadata(reply.size() + 1_KiB, request.connection.takes_answers);
+      MemoryBudget::for_metadata(reply.size() + 1_KiB, request.connection.reader);
   if (space.most <= MemoryBudget::kFree || request.broker.memory().try_reserve(space)) return reply;
   return encode_mirror_reply({protocol::ErrorCode::kRequestTimedOut,
                               "The change may be stored, but there is no memory for its answer."});

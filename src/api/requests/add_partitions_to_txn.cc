@@ -19,12 +19,14 @@ struct Adding {
   bool verify_only = false;
 };
 
-Adding begin_adding(BrokerContext& broker, const AddPartitionsToTxnRequest::Transaction& asked) {
+Adding begin_adding(BrokerContext& broker, const AddPartitionsToTxnRequest::Transaction& asked,
+                    std::optional<Instant> connected_at = {}) {
   Adding adding{{asked.transactional_id, {}, {}}, {}, asked.verify_only};
   txn::AddRequest add{.producer = {asked.producer_id, asked.producer_epoch},
                       .version = 1,
                       .partitions = {},
-                      .verify_only = asked.verify_only};
+                      .verify_only = asked.verify_only,
+                      .connected_at = connected_at};
   bool refused = false;
   for (const auto& topic : asked.topics) {
     const TopicRecord* record = resolve_topic(broker, topic.name, {}, false);
@@ -72,7 +74,8 @@ Outcome<AddPartitionsToTxnResponse> add_partitions_to_txn(const Request& request
   if (message.transactions.empty()) return AddPartitionsToTxnResponse{};
   // The first transaction keeps its place among the connection's requests. Clients name no other,
   // and further ones take their turns, so that a long list costs little memory.
-  Adding first = begin_adding(request.broker, message.transactions.front());
+  Adding first =
+      begin_adding(request.broker, message.transactions.front(), request.connection.accepted_at);
   return Outcome<AddPartitionsToTxnResponse>::later(
       [first = std::move(first), all = std::move(message.transactions), &broker = request.broker,
        version = request.version](Task& task) mutable -> std::optional<AddPartitionsToTxnResponse> {

@@ -7,6 +7,7 @@
 #include "api/common.h"
 #include "api/routing/pace.h"
 #include "base/internal_topics.h"
+#include "runtime/at_once.h"
 
 namespace taffrail::handlers {
 
@@ -85,16 +86,39 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
         protocol::DeleteRecordsResponse response;
         Pace pace(task);
         const CachedRecords cached(broker, message.topics, pace);
+        struct Place {
+          size_t topic;
+          size_t partition;
+        };
+        std::vector<Place> places;
         for (const auto& topic : message.topics) {
-          const TopicId& id = ids[response.topics.size()];
+          for (size_t p = 0; p < topic.partitions.size(); ++p)
+            places.push_back({response.topics.size(), p});
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
-          for (const auto& partition : topic.partitions) {
-            delete_from(task, broker, topic.name, id, arrived, deadline, cached, partition,
-                        topic_out.partitions.emplace_back());
-            pace.step();
-          }
+          topic_out.partitions.resize(topic.partitions.size());
+          pace.step(topic.partitions.size() + 1);
         }
+        // Each deletion waits for several syncs, which the partitions can share.
+        constexpr size_t kAtOnce = 64;
+        size_t done = 0;
+        const auto work = [&](Task& one, const Place& at) {
+          const auto& topic = message.topics[at.topic];
+          delete_from(one, broker, topic.name, ids[at.topic], arrived, deadline, cached,
+                      topic.partitions[at.partition],
+                      response.topics[at.topic].partitions[at.partition]);
+          if (++done % kAtOnce == 0) give_way(one);
+          return Result<>();
+        };
+        const size_t width = std::min({kAtOnce, places.size(), broker.spare_fibers()});
+        if (width <= 1) {
+          for (const Place& at : places) (void)work(task, at);
+          return response;
+        }
+        broker.spare_fibers() -= width;
+        (void)for_each_at_once(task, broker.runtime(), "api/delete-records", std::span(places),
+                               width, work, BegunWork::kIsCancelled);
+        broker.spare_fibers() += width;
         return response;
       });
 }

@@ -20,6 +20,7 @@
 #include "api/serve.h"
 #include "api/tier/restoring.h"
 #include "base/check.h"
+#include "base/internal_topics.h"
 #include "net/memory_budget.h"
 #include "partition/mirror/mirroring.h"
 #include "partition/tier/cold.h"
@@ -50,7 +51,7 @@ class Fetch {
         checks_rights_(access_.is_on()),
         listener_(request.connection.listener),
         version_(request.version),
-        takes_answers_(request.connection.takes_answers),
+        reader_(request.connection.reader),
         can_send_file_(request.connection.can_send_file),
         nudge_(request.nudge),
         message_(std::move(message)),
@@ -102,6 +103,9 @@ class Fetch {
     ByteCount most = 0;   ///< The upper bound for the response.
   };
   FetchResponse answer(Task& task, Pace& pace, ByteCount most, bool at_least_one);
+  FetchResponse ask_to_retry(Task& task, Pace& pace);
+  Found find_confirmed(Task& task, const FetchRequest::Topic& topic,
+                       const FetchRequest::Partition& partition);
   /// A refusal is audited only when the first partition of its topic is answered.
   Found find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition,
              bool answers = false);
@@ -109,6 +113,7 @@ class Fetch {
   ErrorCode code_of(const Fault& fault) const;
   bool may_read_anywhere() const;
   BrokerId nearer_replica(const Partition& leader, Offset from) const;
+  ByteCount first_batch_max(const Found& found, const FetchRequest::Partition& asked) const;
   void answer_partition(Task& task, const FetchRequest::Topic& topic,
                         const FetchRequest::Partition& partition, FetchResponse::Partition& out,
                         ByteCount& left, FetchResponse& response);
@@ -120,16 +125,18 @@ class Fetch {
   bool checks_rights_;
   const std::string& listener_;
   int16_t version_;
-  bool takes_answers_;
+  MemoryBudget::Reader reader_;
   bool can_send_file_;
   Nudge* nudge_;
   FetchRequest message_;
   FetchWatch watch_;
   std::set<PartitionKey> watched_;  ///< A request may name a partition many times.
   Readable readable_;
+  std::optional<Instant> doubted_at_;  ///< When the first offset beyond a log's end was met.
   bool only_loads_ = false;
   bool has_failed_load_ = false;
   bool at_least_one_ = true;
+  ByteCount oversized_ = 0;   ///< The first batch needs a reservation of up to this size.
   bool has_records_ = false;  ///< Until set, a batch is returned even beyond all limits (KIP-74).
   MemoryBudget::Reservation space_;
 };
@@ -174,6 +181,20 @@ Fetch::Found Fetch::find(const FetchRequest::Topic& topic, const FetchRequest::P
   return found;
 }
 
+// A client that is told "out of range" gives its position up. A deposed leader would say so of
+// records that its successor has acknowledged. One round of heartbeats confirms all partitions.
+Fetch::Found Fetch::find_confirmed(Task& task, const FetchRequest::Topic& topic,
+                                   const FetchRequest::Partition& partition) {
+  Found found = find(topic, partition, /*answers=*/&partition == &topic.partitions.front());
+  if (found.error != ErrorCode::kNone || found.follows ||
+      partition.fetch_offset <= found.replica->log().next_offset())
+    return found;
+  if (!doubted_at_) doubted_at_ = broker_.runtime().now();
+  if (found.replica->confirm_leads(task, *doubted_at_, *doubted_at_ + kConfirmWait))
+    found.error = ErrorCode::kNotLeaderOrFollower;
+  return found;
+}
+
 bool Fetch::may_read_anywhere() const {
   if (version_ < 11 || message_.replica_id != kNoBroker ||
       message_.replica_state.replica_id != kNoBroker)
@@ -201,6 +222,7 @@ BrokerId Fetch::nearer_replica(const Partition& leader, Offset from) const {
   for (const BrokerId id : leader.in_sync()) {
     const BrokerRecord* record = image.find_broker(id);
     if (record == nullptr || record->rack != message_.rack_id ||
+        !record->listeners.contains(listener_) ||
         !std::binary_search(alive.begin(), alive.end(), id))
       continue;
     if (id == broker_.id()) return kNoBroker;
@@ -337,13 +359,22 @@ void Fetch::note_records(const Found& found, Offset from, const FetchResponse::P
   });
 }
 
+// A coordinator's batches may exceed max.message.bytes.
+ByteCount Fetch::first_batch_max(const Found& found, const FetchRequest::Partition& asked) const {
+  const ByteCount most = is_internal_topic(found.replica->topic_name())
+                             ? kFetchAnswerMax
+                             : static_cast<ByteCount>(found.replica->config().max_message_bytes);
+  if (most <= 2 * kBatchUsually) return most;
+  return std::min(most, found.replica->readable_bytes(asked.fetch_offset, committed_only()));
+}
+
 void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
                              const FetchRequest::Partition& partition,
                              FetchResponse::Partition& out, ByteCount& left,
                              FetchResponse& response) {
   out.partition_index = partition.partition;
   out.high_watermark = kNoOffset;
-  const Found found = find(topic, partition, /*answers=*/&partition == &topic.partitions.front());
+  const Found found = find_confirmed(task, topic, partition);
   out.error_code = found.error;
   if (found.error != ErrorCode::kNone) {
     if (found.key != PartitionKey{} && version_ >= 12)
@@ -370,12 +401,20 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   }
   const ByteCount max =
       std::min(left, static_cast<ByteCount>(std::max(partition.partition_max_bytes, 0)));
-  const bool at_least_one = at_least_one_ && !has_records_;
+  // The first batch comes whatever its size is, so a large one has to get its memory first.
+  const bool is_first = at_least_one_ && !has_records_;
+  const ByteCount unreserved = is_first && oversized_ == 0 ? first_batch_max(found, partition) : 0;
+  const bool at_least_one = is_first && unreserved <= std::max(space_.bytes(), 2 * kBatchUsually);
   std::vector<AbortedTransaction> aborted;
   LocatedBatches in_files;
   Faulty<std::vector<Slice>> batches =
       read_for_fetch(task, *found.replica, partition.fetch_offset, view, max, at_least_one,
                      committed_only() ? &aborted : nullptr, can_send_file_ ? &in_files : nullptr);
+  if (batches && batches->empty() && in_files.ranges.empty() && is_first && !at_least_one) {
+    oversized_ = unreserved;
+    at_least_one_ = false;
+    left = 0;
+  }
   if (committed_only()) out.aborted_transactions.emplace();
   if (!batches) {
     out.error_code = code_of(batches.error());
@@ -407,27 +446,35 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
 FetchResponse Fetch::answer_in_turn(Task& task, Pace& pace, Instant deadline) {
   // Low priority: this may be one of ten thousand clients that never read.
   std::optional<LowPriority> low_priority;
-  if (!takes_answers_) low_priority.emplace(task);
+  if (!reader_.takes_answers) low_priority.emplace(task);
   MemoryBudget& memory = broker_.memory();
   const Readable found = readable_;
-  std::optional<MemoryBudget::Reservation> space =
-      memory.try_reserve(MemoryBudget::records(found.most, takes_answers_));
+  const MemoryBudget::Space wanted = MemoryBudget::records(found.most, reader_);
+  std::optional<MemoryBudget::Reservation> space = memory.try_reserve_records(wanted, found.about);
   if (!space && found.about <= MemoryBudget::kFree) {
     FetchResponse little = answer(task, pace, MemoryBudget::kFree, false);
     if (has_records_ || found.about == 0) return little;
   }
   if (!space) {
-    Result<MemoryBudget::Reservation> later =
-        memory.reserve(task, MemoryBudget::records(found.most, takes_answers_), deadline);
-    if (!later) {
-      FetchResponse without = answer(task, pace, 0, false);
-      without.throttle_time_ms = static_cast<int32_t>(MemoryBudget::kWaitMax.ms());
-      return without;
-    }
+    Result<MemoryBudget::Reservation> later = memory.reserve(task, wanted, deadline);
+    if (!later) return ask_to_retry(task, pace);
     space = *std::move(later);
   }
   space_ = *std::move(space);
-  return answer(task, pace, space_.bytes(), true);
+  FetchResponse response = answer(task, pace, space_.bytes(), true);
+  if (oversized_ == 0) return response;
+  space_ = {};
+  Result<MemoryBudget::Reservation> more =
+      memory.reserve(task, {oversized_, oversized_, reader_.kind()}, deadline);
+  if (!more) return ask_to_retry(task, pace);
+  space_ = *std::move(more);
+  return answer(task, pace, wanted.least, true);
+}
+
+FetchResponse Fetch::ask_to_retry(Task& task, Pace& pace) {
+  FetchResponse without = answer(task, pace, 0, false);
+  without.throttle_time_ms = static_cast<int32_t>(MemoryBudget::kWaitMax.ms());
+  return without;
 }
 
 FetchResponse Fetch::answer(Task& task, Pace& pace, ByteCount most, bool at_least_one) {
@@ -483,8 +530,10 @@ bool fit_quota(const Request& request, FetchRequest& message) {
   return true;
 }
 
-// This precedes the session's end of the turn, so a partition without records keeps its place.
-void charge_records(Task& task, const Request& request, FetchResponse& response) {
+// This precedes the session's end of the turn, so a partition without records keeps its place. A
+// refused response has no partitions, as in Kafka, unless it opens a session.
+void charge_records(Task& task, const Request& request, bool opens_session,
+                    FetchResponse& response) {
   ByteCount bytes = 0;
   for (const auto& topic : response.responses)
     for (const auto& partition : topic.partitions) bytes += partition.records.size_bytes();
@@ -492,6 +541,7 @@ void charge_records(Task& task, const Request& request, FetchResponse& response)
       take_fetch_quota(task, request.broker, request.connection, bytes, /*strictly=*/true);
   response.throttle_time_ms = std::max(response.throttle_time_ms, grant.throttle_ms);
   if (grant.is_granted) return;
+  if (!opens_session) response.responses.clear();
   for (auto& topic : response.responses)
     for (auto& partition : topic.partitions) {
       partition.records = Slice();
@@ -533,9 +583,10 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest& m
                                              {.fit = share_bytes, .first_is_enough = true});
   if (has_quota && outcome.finish)
     outcome = Outcome<FetchResponse>::later(
-        [request, whole = std::move(outcome.finish)](Task& finisher) mutable {
+        [request, opens_session = turn.session != 0 && !turn.incremental,
+         whole = std::move(outcome.finish)](Task& finisher) mutable {
           std::optional<FetchResponse> answer = whole(finisher);
-          if (answer) charge_records(finisher, request, *answer);
+          if (answer) charge_records(finisher, request, opens_session, *answer);
           return answer;
         });
   if (turn.session == 0) return outcome;

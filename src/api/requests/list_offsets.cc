@@ -106,9 +106,10 @@ Offset offset_of_tier(const Partition& replica, int64_t timestamp) {
   return state->uploaded_end() - (timestamp == ListOffsetsTimestamp::kLatestTiered ? 1 : 0);
 }
 
-void answer(Task& task, BrokerContext& broker, std::string_view principal, bool takes_answers,
-            int16_t version, bool committed_only, const CachedRecords& cached, Instant arrived,
-            const std::string& name, const protocol::ListOffsetsRequest::Partition& asked,
+void answer(Task& task, BrokerContext& broker, std::string_view principal,
+            const MemoryBudget::Reader& reader, int16_t version, bool committed_only,
+            const CachedRecords& cached, Instant arrived, const std::string& name,
+            const protocol::ListOffsetsRequest::Partition& asked,
             protocol::ListOffsetsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
   if (asked.timestamp < 0 && version < first_version_of(asked.timestamp)) {
@@ -119,7 +120,7 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal, bool 
   MemoryBudget::Reservation space;
   if (searches(asked.timestamp)) {
     Result<MemoryBudget::Reservation> later = broker.memory().reserve(
-        task, MemoryBudget::records(1_MiB, takes_answers), broker.runtime().now() + 10_s);
+        task, MemoryBudget::records(1_MiB, reader), broker.runtime().now() + 10_s);
     if (!later) {
       out.error_code = ErrorCode::kRequestTimedOut;
       return;
@@ -185,7 +186,7 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal, bool 
 Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
                                                     protocol::ListOffsetsRequest message) {
   return Outcome<protocol::ListOffsetsResponse>::later(
-      [&broker = request.broker, takes_answers = request.connection.takes_answers,
+      [&broker = request.broker, reader = request.connection.reader,
        principal =
            std::string(Access(request.broker, request.connection, "ListOffsets").principal()),
        version = request.version, message = std::move(message)](Task& task) {
@@ -199,7 +200,7 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
           topic_out.name = topic.name;
           for (const auto& partition : topic.partitions) {
             pace.step(searches(partition.timestamp) ? kStepsPerSearch : 1);
-            answer(task, broker, principal, takes_answers, version,
+            answer(task, broker, principal, reader, version,
                    message.isolation_level == protocol::IsolationLevel::kReadCommitted, cached,
                    arrived, topic.name, partition, topic_out.partitions.emplace_back());
           }

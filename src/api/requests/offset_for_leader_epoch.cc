@@ -25,34 +25,52 @@ std::expected<Partition::EpochEnd, protocol::ErrorCode> find_epoch_end(const Clu
   return end;
 }
 
+using protocol::OffsetForLeaderEpochRequest;
+using protocol::OffsetForLeaderEpochResponse;
+
+// A consumer resets its position if the leader does not know its epoch. A deposed leader does not
+// know that of its successor, so it answers such a question only once it is confirmed.
+void answer_epoch(Task& task, BrokerContext& broker, const std::string& topic, Instant arrived,
+                  const OffsetForLeaderEpochRequest::Partition& asked,
+                  OffsetForLeaderEpochResponse::Partition& out) {
+  out.partition = asked.partition;
+  const auto leader = find_leader(broker, topic, asked.partition, asked.current_leader_epoch);
+  if (!leader) {
+    out.error_code = leader.error();
+    return;
+  }
+  if (asked.leader_epoch > (*leader)->epoch().value &&
+      (*leader)->confirm_leads(task, arrived, arrived + kConfirmWait)) {
+    out.error_code = protocol::ErrorCode::kNotLeaderOrFollower;
+    return;
+  }
+  const ClusterImage& image = broker.controller().image();
+  const auto end = find_epoch_end(image, **leader, asked.leader_epoch);
+  if (!end) {
+    out.error_code = end.error();
+    return;
+  }
+  out.leader_epoch = end->epoch;
+  out.end_offset = end->end;
+}
+
 }  // namespace
 
-Outcome<protocol::OffsetForLeaderEpochResponse> offset_for_leader_epoch(
-    const Request& request, protocol::OffsetForLeaderEpochRequest message) {
-  protocol::OffsetForLeaderEpochResponse response;
-  for (const auto& topic : message.topics) {
-    auto& topic_out = response.topics.emplace_back();
-    topic_out.topic = topic.topic;
-    for (const auto& partition : topic.partitions) {
-      auto& out = topic_out.partitions.emplace_back();
-      out.partition = partition.partition;
-      const auto leader = find_leader(request.broker, topic.topic, partition.partition,
-                                      partition.current_leader_epoch);
-      if (!leader) {
-        out.error_code = leader.error();
-        continue;
-      }
-      const auto end =
-          find_epoch_end(request.broker.controller().image(), **leader, partition.leader_epoch);
-      if (!end) {
-        out.error_code = end.error();
-        continue;
-      }
-      out.leader_epoch = end->epoch;
-      out.end_offset = end->end;
-    }
-  }
-  return response;
+Outcome<OffsetForLeaderEpochResponse> offset_for_leader_epoch(const Request& request,
+                                                              OffsetForLeaderEpochRequest message) {
+  return Outcome<OffsetForLeaderEpochResponse>::later(
+      [&broker = request.broker, message = std::move(message)](Task& task) {
+        OffsetForLeaderEpochResponse response;
+        const Instant arrived = broker.runtime().now();
+        for (const auto& topic : message.topics) {
+          auto& topic_out = response.topics.emplace_back();
+          topic_out.topic = topic.topic;
+          for (const auto& partition : topic.partitions)
+            answer_epoch(task, broker, topic.topic, arrived, partition,
+                         topic_out.partitions.emplace_back());
+        }
+        return response;
+      });
 }
 
 }  // namespace taffrail::handlers

@@ -60,7 +60,7 @@ class Produce {
   static Outcome<ProduceResponse> finish(std::unique_ptr<Produce> self, int32_t timeout_ms);
 
  private:
-  /// A batch that is appended or queued, and not acknowledged yet.
+  /// A batch that is appended or queued and not acknowledged yet, or whose refusal is unconfirmed.
   struct Waiting {
     /// Its place in the response, whose lists are reserved before they are filled.
     ProduceResponse::Partition* out = nullptr;
@@ -69,6 +69,8 @@ class Produce {
     /// Set while the append is queued; `appended` is then invalid.
     std::shared_ptr<PendingAppend> pending = {};
     bool without_id = false;  ///< See retriable_without_id().
+    bool is_out_of_order = false;
+    Term begun_in = {};  ///< Set unless the batch was appended at once.
   };
 
   [[gnu::flatten]] std::optional<ProduceResponse> take_response() { return std::move(response_); }
@@ -81,6 +83,7 @@ class Produce {
   void redirect(const PartitionKey& key, ProduceResponse::Partition& out);
   std::optional<Fault> wait_appended(Task& task, Waiting& batch, Instant deadline);
   void wait_acknowledged(Task& task, Waiting& batch, Instant deadline);
+  void confirm_refusal(Task& task, const Waiting& batch);
   Outcome<ProduceResponse> finish_without_response();
 
   BrokerContext& broker_;
@@ -92,6 +95,7 @@ class Produce {
   SmallVector<Waiting> waiting_;
   size_t queued_ = 0;  ///< How many of `waiting_` were queued instead of appended.
   bool failed_ = false;
+  std::optional<Instant> doubted_at_;
 };
 
 void Produce::append_all(ProduceRequest& message) {
@@ -157,7 +161,7 @@ bool Produce::append(const PartitionKey& key, ProduceResponse::Partition& out,
       connection_.identity ? connection_.identity->principal : std::string_view());
   if (auto* pending = std::get_if<std::shared_ptr<PendingAppend>>(&begun)) {
     CHECK(*pending != nullptr, "a queued batch has a place for its result");
-    waiting_.push_back({&out, key, {}, std::move(*pending), without_id});
+    waiting_.push_back({&out, key, {}, std::move(*pending), without_id, false, replica->epoch()});
     ++queued_;
   } else if (const auto& appended = std::get<Faulty<Appended>>(begun); appended) {
     waiting_.push_back({&out, key, *appended, nullptr, without_id});
@@ -165,6 +169,9 @@ bool Produce::append(const PartitionKey& key, ProduceResponse::Partition& out,
   } else {
     refuse(out, retriable_without_id(appended.error(), without_id));
     redirect(key, out);
+    if (appended.error().what == PartitionFault::kOutOfOrderSequence)
+      waiting_.push_back(
+          {.out = &out, .key = key, .is_out_of_order = true, .begun_in = replica->epoch()});
     return false;
   }
   return true;
@@ -209,7 +216,20 @@ std::optional<Fault> Produce::wait_appended(Task& task, Waiting& batch, Instant 
   return std::nullopt;
 }
 
+// A producer gives its sequence up after this error. A deposed leader would give it to a batch that
+// follows those which its successor has acknowledged.
+void Produce::confirm_refusal(Task& task, const Waiting& batch) {
+  if (!doubted_at_) doubted_at_ = broker_.runtime().now();
+  Partition* replica = broker_.find_partition(batch.key);
+  if (replica != nullptr && replica->epoch() == batch.begun_in &&
+      !replica->confirm_leads(task, *doubted_at_, *doubted_at_ + kConfirmWait))
+    return;
+  refuse(*batch.out, {PartitionFault::kNotLeader, "this broker may no longer be the leader", {}});
+  redirect(batch.key, *batch.out);
+}
+
 void Produce::wait_acknowledged(Task& task, Waiting& batch, Instant deadline) {
+  if (batch.is_out_of_order) return confirm_refusal(task, batch);
   std::optional<Fault> fault = wait_appended(task, batch, deadline);
   // The replica may have been closed during an earlier wait.
   Partition* replica = broker_.find_partition(batch.key);
@@ -224,6 +244,7 @@ void Produce::wait_acknowledged(Task& task, Waiting& batch, Instant deadline) {
   out.base_offset = kNoOffset;
   out.log_append_time_ms = -1;
   redirect(batch.key, out);
+  if (fault->what == PartitionFault::kOutOfOrderSequence) confirm_refusal(task, batch);
 }
 
 Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest& message) {

@@ -133,7 +133,7 @@ bool SharePiece::has_too_few_bytes(ByteCount min_bytes) const {
 bool SharePiece::reserve_memory(Task& task, const ShareLimits& limits) {
   MemoryBudget& budget = broker_.memory();
   const MemoryBudget::Space wanted = MemoryBudget::records(
-      std::clamp(limits.left.bytes, kShareBatchUsually, kShareBytesMax), limits.takes_answers);
+      std::clamp(limits.left.bytes, kShareBatchUsually, kShareBytesMax), limits.reader);
   if (std::optional<MemoryBudget::Reservation> now = budget.try_reserve(wanted)) {
     memory_ = *std::move(now);
     return true;

@@ -28,7 +28,7 @@ struct ShareLimits {
   queue::FetchLimits left = {};
   /// Nothing is acquired while the queues have only new records, and fewer bytes of them.
   ByteCount min_bytes = 0;
-  bool takes_answers = false;  ///< ConnectionInfo::takes_answers.
+  MemoryBudget::Reader reader = {};
 
   bool is_used_up() const { return left.records <= 0 || (left.bytes == 0 && !left.is_first); }
 };

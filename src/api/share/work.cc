@@ -52,7 +52,7 @@ class WaitingShareItems final : public MemoryBudget::Holder {
       : budget_(budget), since_(since), watch_(watch) {
     if (count <= ShareSessions::kOwnPartitions) return;
     const ByteCount bytes = count * sizeof(ShareItem);
-    budget_.hold(*this, bytes, 0, false, /*parked=*/bytes);
+    budget_.hold(*this, bytes, 0, MemoryBudget::kUnproven, /*parked=*/bytes);
     may_stay_ = !budget_.is_full();
   }
   ~WaitingShareItems() override { budget_.leave(*this); }
@@ -199,7 +199,7 @@ ShareRounds::ShareRounds(const Request& request, std::string_view api, ShareWork
       fetching_(std::move(work.fetching)),
       limits_(work.limits),
       wait_until_(work.wait_until) {
-  limits_.takes_answers = connection_.takes_answers;
+  limits_.reader = connection_.reader;
   Pace at_once;
   screen(at_once, work.items);
   divide(std::move(work.items), work.rotation);

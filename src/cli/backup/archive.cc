@@ -12,6 +12,7 @@
 #include "cli/node/disk_path.h"
 #include "cli/node/node_draft.h"
 #include "cli/node/safeguards.h"
+#include "node/startup/position.h"
 #include "posix/output_path.h"
 #include "storage/segment/data_format.h"
 
@@ -106,9 +107,9 @@ Result<std::string> read_range(Task& task, File& file, uint64_t from, uint64_t s
 
 bool is_node_data(std::string_view name) {
   return name.starts_with("shard-") || name.starts_with("reshard-") || name == kIdentityFile ||
-         name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties" ||
-         name == kFollowsFilesMark || name == kFollowsVariablesMark || name == kSafeguardsFile ||
-         name == kReplacesLogDirsMark;
+         name == kIdentityCopyFile || name == kLineageFile || name == kPositionFile ||
+         name == "meta.properties" || name == kFollowsFilesMark || name == kFollowsVariablesMark ||
+         name == kSafeguardsFile || name == kReplacesLogDirsMark;
 }
 
 bool has_protected_listener(const NodeConfig& config) {

@@ -160,6 +160,13 @@ std::vector<const TopicLimits::Tenant*> TopicLimits::tenants_of(std::string_view
   return found;
 }
 
+std::string_view TopicLimits::team_of(std::string_view topic) const {
+  std::string_view team;
+  for (const Tenant* tenant : tenants_of(topic))
+    if (!tenant->prefix.empty()) team = tenant->prefix;
+  return team;
+}
+
 Result<> TopicLimits::admit_value(std::string_view topic, std::string_view name,
                                   std::string_view value, std::string_view origin) const {
   for (const Tenant* tenant : tenants_of(topic)) {

@@ -33,6 +33,8 @@ class TopicLimits {
   /// A config that is removed is judged by the value that the topic then inherits.
   Result<> admit_configs(std::string_view topic, const ConfigMap& before,
                          const ConfigMap& after) const;
+  /// The shortest prefix with limits that covers the topic; empty if there is none.
+  std::string_view team_of(std::string_view topic) const;
 
  private:
   struct Tenant {

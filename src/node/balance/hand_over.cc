@@ -67,17 +67,25 @@ bool drain_locks(BrokerShard& shard) {
   return waits;
 }
 
-// A broker that is stopping refuses the service "brokers", in every release.
-std::vector<BrokerId> find_staying(Task& task, Runtime& runtime, PeerChannel& peers,
-                                   const std::vector<BrokerId>& asked, Instant deadline) {
-  std::vector<BrokerId> staying;
+// Those of `asked` that do not refuse `service`, or do not know it.
+std::vector<BrokerId> find_willing(Task& task, Runtime& runtime, PeerChannel& peers,
+                                   std::string_view service, const std::vector<BrokerId>& asked,
+                                   Instant deadline) {
+  std::vector<BrokerId> willing;
   Scope asking;
   for (const BrokerId id : asked)
     runtime.spawn(asking, "node/staying", [&, id](Task& t) {
-      if (peers.call(t, id, "brokers", {}, deadline)) staying.push_back(id);
+      const Result<Slice> answer = peers.call(t, id, service, {}, deadline);
+      if (answer || answer.error().code == Errc::kNotFound) willing.push_back(id);
     });
   asking.join(task);
-  return staying;
+  return willing;
+}
+
+bool leads_with_others(const Partition* partition) {
+  const RaftGroup* group = partition->group();
+  return group != nullptr && group->role() == Role::kLeader && group->quarantine().empty() &&
+         group->configuration().voters.size() > 1;
 }
 
 }  // namespace
@@ -102,13 +110,33 @@ std::optional<ReplicaId> Successors::hand_over(RaftGroup& group, Urgency urgency
   return heir;
 }
 
+void hand_over_to_serving(Task& task, Runtime& runtime, PeerChannel& peers,
+                          const std::vector<BrokerId>& others, const OnAnyShard& on_any_shard) {
+  if (!on_any_shard([](BrokerShard& shard) {
+        return std::ranges::any_of(shard.partitions(), leads_with_others);
+      }))
+    return;
+  const std::vector<BrokerId> serving =
+      find_willing(task, runtime, peers, kServingService, others, runtime.now() + kStayingAnswer);
+  (void)on_any_shard([serving](BrokerShard& shard) {
+    Successors successors(shard);
+    for (Partition* partition : shard.partitions())
+      if (leads_with_others(partition))
+        (void)successors.hand_over(*partition->group(), Urgency::kForced, [&](BrokerId node) {
+          return std::ranges::count(serving, node) > 0;
+        });
+    return false;
+  });
+}
+
 void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
                            const std::vector<BrokerId>& others, Duration drain_max,
                            const OnAnyShard& on_any_shard) {
   std::vector<BrokerId> staying;
   const auto pass_on = [&](const std::vector<BrokerId>& asked, Urgency urgency, Instant end) {
-    staying =
-        find_staying(task, runtime, peers, asked, std::min(end, runtime.now() + kStayingAnswer));
+    // A broker that is stopping refuses the service "brokers", in every release.
+    staying = find_willing(task, runtime, peers, "brokers", asked,
+                           std::min(end, runtime.now() + kStayingAnswer));
     return !staying.empty() && on_any_shard([staying, urgency](BrokerShard& shard) {
       return pass_on_leaderships(shard, staying, urgency);
     });

@@ -35,4 +35,11 @@ void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
                            const std::vector<BrokerId>& others, Duration drain_max,
                            const OnAnyShard& on_any_shard);
 
+/// Answers whether this node accepts clients. Releases before 0.6 do not know the service.
+inline constexpr std::string_view kServingService = "serving";
+/// For a node that accepts no clients yet: hands the partitions that it leads to those of `others`
+/// that do.
+void hand_over_to_serving(Task& task, Runtime& runtime, PeerChannel& peers,
+                          const std::vector<BrokerId>& others, const OnAnyShard& on_any_shard);
+
 }  // namespace taffrail

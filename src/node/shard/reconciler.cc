@@ -99,6 +99,10 @@ void Reconciler::set_registered() {
   for (const auto& [id, topic] : cluster_->image().topics()) old_topics_.insert(id);
 }
 
+bool Reconciler::has_all_logs() const {
+  return all_logs_at_ && store_->wal().durable() >= *all_logs_at_;
+}
+
 void Reconciler::on_applied(const std::vector<TopicId>& topics) {
   if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
   configs_given_ = false;
@@ -221,8 +225,9 @@ Result<> Reconciler::open_and_close(Task& task, const TopicSelection& changed) {
       if (open == partitions_.end()) {
         // A partition without a log here may have moved away. A stale image would recreate it empty
         // under its old identity. The image is recent enough once this start's registration is
-        // applied.
-        if (registered_ || store_->find_log(key) != nullptr)
+        // applied. A log that may have lost its membership needs that assignment too.
+        const Log* log = store_->find_log(key);
+        if (registered_ || (log != nullptr && !log->promise().hard_state_doubtful()))
           to_open.push_back({topic.id, key.partition});
       } else if (topic.partitions[p].is_newer_than(open->second->log().last().term)) {
         wanted.erase(key);  // A snapshot has taken the image past the loss and the new partition.
@@ -270,8 +275,10 @@ Result<> Reconciler::reconcile(Task& task) {
   if (feature_level(cluster_->image(), kFormatVersion) >= 3) driver_->allow_heartbeat_differences();
   driver_->peers_read_level_5 =
       feature_level(cluster_->image(), kFormatVersion) >= kOperationsFormatLevel;
+  const bool is_whole = registered_ && !changed;
   const Result<> opened = open_and_close(task, changed);
   if (task.cancelled()) return fail(Errc::kCancelled);
+  if (is_whole && opened && !all_logs_at_) all_logs_at_ = store_->wal().last();
   shard_.trash.review(changed, registered_);
   // An unclean election may have given up entries of a log while that was in the trash.
   for (const auto& [key, invariant] : auto(quarantines_)) {

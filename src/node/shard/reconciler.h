@@ -50,6 +50,9 @@ class Reconciler {
   /// Gives the open replicas the configs of the present image at once, ahead of the next pass.
   void give_configs();
 
+  /// Whether every replica that was assigned here at the registration has a log on the disk.
+  bool has_all_logs() const;
+
   using Replicas = std::map<PartitionKey, std::unique_ptr<Partition>>;
   const Replicas& replicas() const { return partitions_; }
   using Quarantines = std::vector<std::pair<PartitionKey, std::string>>;
@@ -86,6 +89,7 @@ class Reconciler {
   Replicas partitions_;
   Quarantines quarantines_;
   bool registered_ = false;
+  std::optional<WalSequence> all_logs_at_;
   bool directory_failed_ = false;
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.
   bool pass_wanted_ = true;

@@ -141,6 +141,7 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook ob
     return cluster_ == nullptr ? Assignment{} : assignment_of(cluster_->image(), leaders(), key);
   };
   driver_->on_step = std::move(observer);
+  driver_->set_serving(false);
   driver_->start();
   return {};
 }
@@ -200,6 +201,7 @@ void BrokerShard::set_registered() {
 
 void BrokerShard::accept_clients() {
   start_token_upkeep(*this);
+  begin_leading();
   // A clock that is behind must be found out before it stamps anything for a client.
   run("node/accept", [this](Task& task) {
     (void)clearances_.time_tried().wait(task, runtime_.now() + 3_s);
@@ -212,6 +214,33 @@ void BrokerShard::accept_clients() {
           task, *this, peers_, [this] { return returns_leaders_; },
           [this](const PartitionKey& key) { return announcer_->has_led(key); });
   });
+}
+
+// The replicas have left elections to the others so far.
+void BrokerShard::begin_leading() {
+  if (!driver_) return;
+  driver_->set_serving(true);
+  if (!takes_replicas(cluster_->image(), config_.id)) return;
+  for (const auto& [key, partition] : reconciler_->replicas())
+    if (const PartitionRecord* record = cluster_->image().find_partition(key);
+        record != nullptr && record->replicas.front() == identity_.replica &&
+        partition->group() != nullptr && partition->leader() == kNoBroker)
+      partition->group()->campaign_soon();
+}
+
+Result<> BrokerShard::go_back(Task& task) {
+  set_went_back(true);
+  if (!store_ || !driver_ || !directory_failure_.empty()) return {};
+  store_->doubt_all();
+  driver_->doubt_all();
+  const Result<> durable = store_->wal().wait_durable(task, store_->wal().last());
+  return directory_failure_.empty() ? durable : Result<>();
+}
+
+void BrokerShard::set_went_back(bool went_back) {
+  if (!store_ || !driver_) return;
+  store_->set_lacks_logs(went_back);
+  if (went_back) driver_->least_lost_term = Term(narrow_floor(runtime_.wall_now()));
 }
 
 void BrokerShard::stop_serving(Task& task) {

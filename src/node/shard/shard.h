@@ -105,6 +105,7 @@ class BrokerShard final : public BrokerContext {
   Audit& audit() override { return *audit_; }
   TopicChecks& topic_checks() override { return topic_checks_; }
   std::set<std::string>& topics_underway() override { return topics_underway_; }
+  size_t& spare_fibers() override { return spare_fibers_; }
   Notices& notices() override { return notices_; }
 
   // Lifecycle, in call order.
@@ -132,6 +133,11 @@ class BrokerShard final : public BrokerContext {
   void stop_partitions(Task& task);
   void stop_raft(Task& task);
   void close(Task& task);
+
+  /// The node's disks have gone back in time. Returns once all logs are durably in doubt.
+  Result<> go_back(Task& task);
+  /// While this is set, a log that is missing may have been lost, and begins in doubt.
+  void set_went_back(bool went_back);
 
   // Notifications. None of these waits.
 
@@ -170,6 +176,7 @@ class BrokerShard final : public BrokerContext {
   /// Takes an envelope for another shard of this broker.
   void pass_to_shard(BrokerId from, auto envelope);
   void on_routes_changed();
+  void begin_leading();
   /// Computes what depends on the registrations and on the configs of brokers.
   void read_brokers();
 
@@ -230,6 +237,7 @@ class BrokerShard final : public BrokerContext {
   bool returns_leaders_ = true;
   std::unique_ptr<ProducerIds> producer_ids_;  ///< Null before join().
   std::set<std::string> topics_underway_;
+  size_t spare_fibers_ = 128;
   Notices notices_;
   Jobs jobs_;
   FetchSessions fetch_sessions_;

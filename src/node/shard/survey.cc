@@ -1,5 +1,6 @@
 // How a shard reaches the survey on shard 0, and what it does before it grants a clearance. The
 // search for orphaned transactions starts here too, because it needs both.
+#include "api/transaction_seal.h"
 #include "base/check.h"
 #include "controller/image/rewinds.h"
 #include "controller/newcomers.h"
@@ -21,6 +22,10 @@ void BrokerShard::start_clearances() {
     peers.serve(std::string(OrphanedTransactions::kService),
                 [this](Task& t, const PeerIdentity&, Slice body) {
                   return OrphanedTransactions::serve(t, *this, body);
+                });
+    peers.serve(std::string(handlers::kSealService),
+                [this](Task& t, const PeerIdentity&, const Slice& body) {
+                  return handlers::serve_seal(t, *this, body);
                 });
     runtime_.spawn(scope_, "node/deletions", [this](Task& t) {
       survey_->watch_deletions(t, config_.raft.heartbeat, [this](const std::set<TopicId>& topics) {

@@ -5,7 +5,9 @@
 
 #include "consensus/driver/intact.h"
 #include "consensus/raft/configuration.h"
+#include "controller/configs/topic_limits.h"
 #include "node/balance/balancer_status.h"
+#include "node/shard/trash_order.h"
 #include "storage/checkpointer.h"
 #include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
@@ -20,6 +22,7 @@ const NoteKind kNoteLeaveTrash("node.leave_trash");
 constexpr size_t kTrashLogsMax = 10'000;
 constexpr ByteCount kTrashReadBytes = 1_MiB;
 constexpr Duration kUndeleteHold = 5_min;
+constexpr Duration kListedWithin = 2_min;
 constexpr const char* kStraysFinding = "stray logs";
 
 std::optional<Configuration> newest_members(const Log& log) {
@@ -90,7 +93,7 @@ std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key) const
   item.fate = found.fate;
   item.since = found.since;
   item.size_bytes = log->payload_bytes();
-  item.uncommitted_bytes = log->uncommitted_wal_bytes();
+  item.is_empty = log->next_offset() <= log->start_offset();
   const ConfigMap* configs = nullptr;
   if (found.topic != nullptr) {
     item.name = found.topic->name;
@@ -145,8 +148,7 @@ void ShardTrash::admit(Log& log, const Item& item) {
                         why_closed(item.fate));
   // A crash would otherwise put the log in doubt.
   log.set_caching(false);
-  // After a restart, only the entries in synced segments count as committed. The others would
-  // count towards the limit of uncommitted entries.
+  // After a restart, only the entries in synced segments count as committed.
   Store& store = log.store();
   if (item.size_bytes < store.options().quiet_bytes) return;
   store.flush_committed(log);
@@ -211,6 +213,7 @@ Result<bool> ShardTrash::remove_if(Task& task, const PartitionKey& key, const Co
   removing_.insert(key);
   if (!item->is_trash()) report_strays();
   TRY(finish_removal(task, key));
+  freed_.emplace_back(runtime.now() + shard_.store()->options().spare_kept * 2, item->size_bytes);
   if (item->must_erase) shard_.store()->erase_dropped_by(runtime.now() + 1_s);
   return true;
 }
@@ -268,9 +271,6 @@ std::vector<std::pair<PartitionKey, ShardTrash::Item>> ShardTrash::select(
   std::vector<std::pair<PartitionKey, Item>> chosen;
   for (const auto& [key, item] : items_)
     if (item.is_trash() && condition(item)) chosen.emplace_back(key, item);
-  std::ranges::sort(chosen, {}, [](const auto& one) {
-    return std::tie(one.second.fate, one.second.since, one.first);
-  });
   return chosen;
 }
 
@@ -282,6 +282,7 @@ Result<> ShardTrash::remove_all(Task& task, const Condition& condition, std::str
 
 // Expiry has a fiber of its own, because a full disk cannot wait for a clearance.
 void ShardTrash::run(Task& task) {
+  started_at_ = shard_.runtime().now();
   shard_.run("node/trash-expiry", [this](Task& t) { repeat(t, 1_s, &ShardTrash::expire); });
   repeat(task, 250_ms, &ShardTrash::keep_limits);
 }
@@ -307,6 +308,9 @@ Result<> ShardTrash::keep_limits(Task& task) {
     const Mutex::Lock lock = TRY(using_.lock(task));
     while (!removing_.empty()) TRY(finish_removal(task, *removing_.begin()));
   }
+  const Instant now = shard_.runtime().now();
+  while (!freed_.empty() && freed_.front().first <= now) freed_.pop_front();
+  find_sources();
   TRY(make_space(task));
   // An older image may have configs that were changed since.
   if (!is_registered_ || !std::exchange(limits_due_, false)) return {};
@@ -315,22 +319,64 @@ Result<> ShardTrash::keep_limits(Task& task) {
     return item.number > 0 && !shard_.controller().image().removals().is_recent(item.number);
   };
   TRY(remove_all(task, is_displaced, "too many topics were deleted after it"));
+  const auto count = static_cast<size_t>(
+      std::ranges::count_if(items_, [](const auto& one) { return one.second.is_trash(); }));
+  if (count > kTrashLogsMax) TRY(evict(task, Scarce::kLogs, count - kTrashLogsMax, false));
+  return limit_uncommitted(task);
+}
 
-  size_t count = 0;
-  ByteCount uncommitted = 0;
-  for (const auto& [key, item] : items_) {
-    if (!item.is_trash()) continue;
-    ++count;
-    uncommitted += item.uncommitted_bytes;
+// Every checkpoint copies the entries that are not known to be committed. No leader will ever
+// truncate the log of a deleted topic, so its whole tail may go to its segments. A moved replica
+// may return and be truncated. It is deleted instead, because other brokers have its records.
+Result<> ShardTrash::limit_uncommitted(Task& task) {
+  Store& store = *shard_.store();
+  const ByteCount most = store.options().wal_segment_bytes / 4;
+  std::vector<std::tuple<bool, ByteCount, PartitionKey>> tails;
+  ByteCount all = 0;
+  for (const auto& [key, item] : items_)
+    if (const Log* log = store.find_log(key); log != nullptr && item.is_trash()) {
+      tails.emplace_back(item.fate == Fate::kDeleted, log->uncommitted_wal_bytes(), key);
+      all += log->uncommitted_wal_bytes();
+    }
+  std::ranges::sort(tails, std::greater());
+  for (const auto& [is_deleted, bytes, key] : tails) {
+    if (all <= most) break;
+    if (bytes == 0) continue;
+    all -= bytes;
+    if (!is_deleted) {
+      const Condition has_moved = [](const Item& item) { return item.fate == Fate::kMoved; };
+      TRY(remove_if(task, key, has_moved, "the trash is full"));
+    } else if (const auto item = judge(key); item && item->fate == Fate::kDeleted) {
+      Log& log = *store.find_log(key);
+      log.set_committed(log.last_index());
+      store.flush_committed(log);
+      sync_at_ = std::min(sync_at_, shard_.runtime().now() + 200_ms);
+    }
   }
-  const ByteCount uncommitted_max = shard_.store()->options().wal_segment_bytes / 4;
-  if (count <= kTrashLogsMax && uncommitted <= uncommitted_max) return {};
-  for (const auto& [key, item] : select(&Item::is_trash)) {
-    if (count <= kTrashLogsMax && (uncommitted <= uncommitted_max || item.uncommitted_bytes == 0))
+  return {};
+}
+
+Result<> ShardTrash::evict(Task& task, Scarce scarce, uint64_t excess, bool is_urgent) {
+  const bool for_bytes = scarce == Scarce::kBytes;
+  const TopicLimits limits(shard_.controller().image(), broker_configs_);
+  std::vector<Evictable> logs;
+  for (const auto& [key, item] : items_)
+    if (item.is_trash())
+      logs.push_back({key, item.since.value_or(WallTime{}), limits.team_of(item.name),
+                      for_bytes ? item.size_bytes : 1, item.fate == Fate::kMoved,
+                      item.is_empty && !for_bytes});
+  // The image may change during a removal, but the order refers to nothing in it.
+  for (const PartitionKey& key : eviction_order(logs)) {
+    uint64_t freed = 0;
+    const Condition may_go = [&](const Item& item) {
+      freed = for_bytes ? item.size_bytes : 1;
+      return item.is_trash() && (is_urgent || !is_held(key.topic)) && !sources_.contains(key.topic);
+    };
+    if (!TRY(
+            remove_if(task, key, may_go, for_bytes ? "the disk needs space" : "the trash is full")))
       continue;
-    TRY(remove_if(task, key, &Item::is_trash, "the trash is full"));
-    --count;
-    uncommitted -= item.uncommitted_bytes;
+    if (freed >= excess) break;
+    excess -= freed;
   }
   return {};
 }
@@ -345,17 +391,10 @@ Result<> ShardTrash::make_space(Task& task) {
     excess = std::max(excess, quarter - std::min(quarter, space->free));
     is_urgent = is_urgent || space->free < quarter / 2;
   }
+  // The space of a removal shows only after a while. Only a write that lacks space cannot wait.
+  for (const auto& [shows_at, bytes] : freed_) excess -= std::min(excess, bytes);
   if (store.wal().disk_full()) excess = UINT64_MAX;
-  if (excess == 0 || (!is_urgent && runtime.now() < space_shows_at_)) return {};
-  for (const auto& [key, item] : select(&Item::is_trash)) {
-    // An undelete fills the disk with its copy, and must not push out its own source.
-    if (!is_urgent && is_held(key.topic)) continue;
-    if (!TRY(remove_if(task, key, &Item::is_trash, "the disk needs space"))) continue;
-    space_shows_at_ = runtime.now() + store.options().spare_kept * 2;
-    if (item.size_bytes >= excess) break;
-    excess -= item.size_bytes;
-  }
-  return {};
+  return excess == 0 ? Result<>() : evict(task, Scarce::kBytes, excess, is_urgent);
 }
 
 Result<> ShardTrash::expire(Task& task) {
@@ -389,6 +428,26 @@ bool ShardTrash::is_held(const TopicId& topic) const {
   const auto held = held_at_.find(topic);
   return held != held_at_.end() &&
          std::abs(shard_.runtime().wall_now().ms - held->second.ms) < kUndeleteHold.ms();
+}
+
+// I-M21: an undelete fills the disk with its copy, and must not push out its own source. After a
+// start, only the undelete's next listing shows that it still runs. A copy that was given up keeps
+// its space until its logs are closed.
+void ShardTrash::find_sources() {
+  constexpr Duration kCopyClosesWithin = 5_s;
+  const Instant now = shard_.runtime().now();
+  std::erase_if(held_at_, [this](const auto& held) { return !is_held(held.first); });
+  std::erase_if(sources_, [now](const auto& source) { return source.second <= now; });
+  const bool has_just_started = now < started_at_ + kListedWithin;
+  if (held_at_.empty() && !has_just_started) return;
+  for (const auto& [id, copy] : shard_.controller().image().topics()) {
+    if (!copy.mirror.follows(CopyOrigin::kTrash)) continue;
+    // The commands before version 0.6 do not name the source.
+    const TopicId named = Uuid::parse(copy.mirror.source_topic);
+    if (has_just_started && !named.is_zero()) sources_[named] = now + kCopyClosesWithin;
+    for (const auto& [held, since] : held_at_)
+      if (named.is_zero() || named == held) sources_[held] = now + kCopyClosesWithin;
+  }
 }
 
 ClosedLog ShardTrash::describe(const Log& log, const Item& item) const {

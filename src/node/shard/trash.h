@@ -6,6 +6,7 @@
 // trash.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -61,8 +62,8 @@ class ShardTrash final : public Trash {
     std::optional<WallTime> until;  ///< Nothing for a stray, or if it bypasses the trash.
     int64_t number = 0;             ///< DeletedTopic::number.
     ByteCount size_bytes = 0;
-    ByteCount uncommitted_bytes = 0;  ///< Every checkpoint copies them.
-    bool must_erase = false;          ///< Its values must also leave the write-ahead log.
+    bool is_empty = false;
+    bool must_erase = false;  ///< Its values must also leave the write-ahead log.
 
     bool is_trash() const { return fate == Fate::kMoved || fate == Fate::kDeleted; }
     bool has_expired(WallTime now) const { return until && (until == since || *until <= now); }
@@ -75,7 +76,7 @@ class ShardTrash final : public Trash {
   std::optional<Item> judge(const PartitionKey& key) const;
   void admit(Log& log, const Item& item);
   void report_strays();
-  /// The trash that meets `condition`: moved replicas first, and then the oldest.
+  /// The trash that meets `condition`.
   std::vector<std::pair<PartitionKey, Item>> select(const Condition& condition) const;
   /// Deletes the log if it is still closed and meets `condition`, and returns whether it did.
   Result<bool> remove_if(Task& task, const PartitionKey& key, const Condition& condition,
@@ -84,10 +85,15 @@ class ShardTrash final : public Trash {
   Result<> finish_removal(Task& task, PartitionKey key);
   void repeat(Task& task, Duration pause, Result<> (ShardTrash::*round)(Task&));
   Result<> keep_limits(Task& task);
+  Result<> limit_uncommitted(Task& task);
   Result<> make_space(Task& task);
+  enum class Scarce : uint8_t { kLogs, kBytes };
+  /// Deletes so many logs or bytes, in the order of eviction_order().
+  Result<> evict(Task& task, Scarce scarce, uint64_t excess, bool is_urgent);
   Result<> expire(Task& task);
   void hold(const TopicId& topic);
   bool is_held(const TopicId& topic) const;
+  void find_sources();
   ClosedLog describe(const Log& log, const Item& item) const;
   Result<TrashReply> read(Task& task, const TrashRequest& request);
 
@@ -104,8 +110,11 @@ class ShardTrash final : public Trash {
   bool is_registered_ = false;
   bool limits_due_ = false;
   std::map<TopicId, WallTime> held_at_;  ///< The sources of undeletes.
+  Instant started_at_;
   Instant sync_at_ = Instant::never();
-  Instant space_shows_at_;  ///< By then the disk shows the space that was freed last.
+  std::map<TopicId, Instant> sources_;  ///< Until then these topics count as being copied.
+  /// The bytes of recent removals, and the times by which the disk shows them as free.
+  std::deque<std::pair<Instant, ByteCount>> freed_;
 };
 
 }  // namespace taffrail

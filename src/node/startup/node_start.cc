@@ -89,6 +89,7 @@ Result<> Node::State::start(Task& task) {
   if (has_credentials_) share_credentials();
   TRY(prepare_directories(task));
   TRY(open_shards(task));
+  TRY(load_position(task));
   TRY(start_peers(task));
   TRY(keep_cluster(task));
   TRY(enter_generation(task));
@@ -217,6 +218,12 @@ Result<> Node::State::start_peers(Task& task) {
                  });
   serve_mirrors_and_tiers(peers_, shard_);
   serve_other_run(peers_);
+  share_position();
+  peers_.serve(std::string(kServingService),
+               [this](Task&, const PeerIdentity&, Slice) -> Result<Chain> {
+                 if (serving_ && !stopped_) return Chain{};
+                 return fail(Errc::kUnavailable, "this broker accepts no clients");
+               });
   formats_ =
       std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
   const auto greeting = [this] {
@@ -332,6 +339,8 @@ Result<> Node::State::start_group_zero(Task& task) {
   runtime_.spawn(scope_, "node/formats",
                  [this](Task& t) { formats_->run(t, *controller_, *shard_.driver()); });
   runtime_.spawn(scope_, "node/members", [this](Task& t) { run_members(t); });
+  runtime_.spawn(scope_, "node/position", [this](Task& t) { run_position(t); });
+  runtime_.spawn(scope_, "node/unserved", [this](Task& t) { run_until_serving(t); });
   return {};
 }
 
@@ -485,6 +494,7 @@ Result<> Node::State::register_self(Task& task) {
 
 void Node::State::accept_clients() {
   runtime_.note(kNoteServe, [](Note& note) { note.says("begins to accept clients"); });
+  serving_ = true;
   shard_.accept_clients();
   post_to_secondaries([](SecondaryShard& secondary) { secondary.shard().accept_clients(); });
   if (config_.controller_only)

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "partition/partition_state.h"
+#include "partition/stand_ins.h"
 #include "record/control.h"
 
 namespace taffrail {
@@ -361,8 +362,7 @@ Result<> Mirroring::promote() {
 
 Result<> Mirroring::abort_at_fork(ProducerId id, const ProducerState& producer) {
   if (p_.appender.refuse_all()) return fail(Errc::kNotLeader);
-  const EndMarker marker{id, producer.epoch, false,
-                         static_cast<int32_t>(producer.coordinator.value)};
+  const EndMarker marker{id, producer.epoch, false, epoch_in_marker(producer.coordinator)};
   TRY(p_.appender.put(make_end_marker(marker, p_.options.clearances->stamp().ms)));
   p_.runtime.log().warn("mirror",
                         "{}: the promotion aborts the transaction that the source's producer {} "

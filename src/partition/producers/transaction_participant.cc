@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "partition/partition_state.h"
+#include "partition/stand_ins.h"
 #include "record/control.h"
 
 namespace taffrail {
@@ -335,7 +336,7 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
     // Write the marker even if no transaction is open: only a commit proves that we still lead.
     // Neither min.insync.replicas nor any queue of batches holds it up.
     const Result<EntryId> placed = p_.appender.put(make_end_marker(
-        {order.producer, order.epoch, order.commit, static_cast<int32_t>(order.coordinator.value)},
+        {order.producer, order.epoch, order.commit, epoch_in_marker(order.coordinator)},
         p_.options.clearances->stamp().ms));
     if (!placed) return done(Marked::kNotHere);
     marker = *placed;

@@ -268,7 +268,8 @@ TEST(InternalTopics, ATransactionIsAbortedOnlyOnceItsCoordinatorIsDeleted) {
   };
   w.world.run_for(70_s);
   ASSERT_TRUE(is_open());
-  remove_topic(w, kTransactionsTopic);
+  w.cluster.force_deletion_of_transactions();
+  w.world.run_for(1_s);
   FindCoordinatorRequest find;
   find.key = w.id;
   find.key_type = CoordinatorType::kTransaction;

@@ -237,7 +237,7 @@ TEST_F(CostsOf, AReadAndADuplicateCostTheOthersNothing) {
 }
 
 // I-L4: a cluster that nobody asks anything of says that it is alive, and nothing else.
-TEST(CostsOfNothing, AreHeartbeatsAndNoBytesOnAnyDisk) {
+TEST(CostsOfNothing, AreHeartbeatsAndThePositionsOfTheNodes) {
   NodeConfig config = exact_config();
   config.raft.heartbeat = 100_ms;
   config.raft.election_min = 1_s;
@@ -257,8 +257,9 @@ TEST(CostsOfNothing, AreHeartbeatsAndNoBytesOnAnyDisk) {
   for (uint32_t i = 0; i < 3; ++i) written[i] = w.world.disk(w.cluster.broker(i)).stats().writes;
   links([&](uint32_t i, uint32_t k, uint64_t count) { sent[i][k] = count; });
   w.world.run_for(60_s);
+  // Twice a minute a node stores its own position, and then those of the others.
   for (uint32_t i = 0; i < 3; ++i)
-    EXPECT_EQ(w.world.disk(w.cluster.broker(i)).stats().writes, written[i]) << "broker " << i;
+    EXPECT_EQ(w.world.disk(w.cluster.broker(i)).stats().writes, written[i] + 4) << "broker " << i;
   links([&](uint32_t i, uint32_t k, uint64_t count) {
     // Its own heartbeat and the answer to the other's, each ten times a second, whatever the number
     // of partitions; and now and then a sign of life of the link.

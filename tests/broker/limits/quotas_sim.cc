@@ -233,6 +233,25 @@ TEST_F(ClientQuotas, AFetchBringsNoMoreThanMayBeHadAtOnce) {
   });
 }
 
+TEST_F(ClientQuotas, AClientThatReconnectsGetsNoMoreThanItsRate) {
+  w = std::make_unique<BrokerWorld>(8, 1);
+  w->create_topic("t");
+  set("consumer_byte_rate", 1000, "test");
+  w->run([&](Wire& first) {
+    EXPECT_EQ(first.produce("t", batch_of({std::string(30'000, 'x')})).error_code,
+              ErrorCode::kNone);
+    int served = 0;
+    for (int second = 0; second < 90; ++second) {
+      Wire wire = w->connect(first);
+      const auto answer = wire.ask(fetch_request("t", 0, 0), 12);
+      EXPECT_GT(answer.throttle_time_ms, 0);
+      served += answer.responses.empty() ? 0 : 1;
+      EXPECT_TRUE(first.runtime().sleep_for(first.task(), 1_s));
+    }
+    EXPECT_EQ(served, 4) << "one at the start, and one for every 30 seconds";
+  });
+}
+
 /// Worlds in which time is exact: clocks that do not drift, and work that takes `turn`.
 sim::Knobs exact(Duration turn) {
   sim::Knobs knobs;

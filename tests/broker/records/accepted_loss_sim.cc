@@ -172,7 +172,14 @@ TEST(UncleanElection, KeepsAnAbortMarkerThatOnlyOneReplicaHasApplied) {
   w.transact({"c"}, true);
   w.rot_headers(chunks);
   w.restart();
-  // It has not met the damage in its replay, and so has become the leader.
+  // It has not met the damage in its replay, and so can serve as the leader.
+  const PartitionKey key = w.replica(away, "t")->key();
+  const uint32_t elected = w.cluster.leader_of(key).value();
+  w.world.run_fiber(w.cluster.broker(elected), [&](Task&, Runtime&) {
+    w.cluster.replica(elected, key)
+        ->transfer_leadership(w.cluster.replica(away, key)->raft().self());
+  });
+  w.world.run_for(2_s);
   ASSERT_EQ(w.leader_of("t"), away);
   EXPECT_NE(w.troubles(), "");
   w.cut_off(away);

@@ -485,6 +485,7 @@ TEST(WriteCachingUnderLoad, DeleteRecordsDoesNotWaitOnceForEachPartition) {
     w.run([&](Wire& wire) {
       Wire writer = w.connect(wire);
       (void)writer.ask(writes, 8);
+      const Instant began = wire.runtime().now();
       wire.send(wire.frame_of(request, 2));
       std::optional<Slice> frame;
       for (int i = 0; i < 2'000 && !frame; ++i) {
@@ -492,11 +493,11 @@ TEST(WriteCachingUnderLoad, DeleteRecordsDoesNotWaitOnceForEachPartition) {
         frame = wire.receive(5_ms);
       }
       ASSERT_TRUE(frame);
+      EXPECT_LT(wire.runtime().now() - began, knobs.disk.sync.base * kPartitions);
       const auto answer = wire.read<protocol::DeleteRecordsResponse>(*frame, 2).value();
       for (const auto& partition : answer.topics.at(0).partitions)
         EXPECT_GE(partition.low_watermark, before == kNoOffset ? Offset(1) : before);
     });
-    EXPECT_LT(w.world.noted(*NoteKind::find("partition.await_cached")), uint64_t{kPartitions / 2});
   }
 }
 

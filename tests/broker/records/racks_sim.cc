@@ -115,6 +115,21 @@ TEST_F(Racks, TheLeaderItselfRefusesAnOffsetThatIsOutOfRange) {
     EXPECT_NE(fetch(leader, rack_of(follower), offset).preferred_read_replica, kNoBroker) << offset;
 }
 
+TEST_F(Racks, NobodyIsSentToAFollowerThatLacksTheListener) {
+  start(6);
+  RegisterBrokerCommand command{
+      *image(follower).find_broker(BrokerId(static_cast<int32_t>(follower) + 1))};
+  command.format_level = INT16_MAX;
+  command.broker.listeners = {{"OTHER", command.broker.listeners.begin()->second}};
+  w->world.run_fiber(w->cluster.broker(leader), [&](Task& task, Runtime& runtime) {
+    EXPECT_TRUE(w->cluster.node(leader)->context().controller().submit(task, command,
+                                                                       runtime.now() + 10_s));
+  });
+  const auto answer = fetch(leader, rack_of(follower), 0);
+  EXPECT_EQ(answer.preferred_read_replica, kNoBroker);
+  EXPECT_GT(answer.records.size_bytes(), 0u);
+}
+
 TEST_F(Racks, OnlyWhereTheClusterSaysSo) {
   start(2, /*selects=*/false);
   EXPECT_EQ(fetch(leader, rack_of(follower), 0).preferred_read_replica, kNoBroker);

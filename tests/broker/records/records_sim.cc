@@ -23,6 +23,27 @@ DeleteRecordsResponse::Partition delete_records(Wire& wire, const std::string& t
   return answer.topics.at(0).partitions.at(0);
 }
 
+TEST(DeleteRecords, ThePartitionsOfARequestShareTheirSyncs) {
+  sim::Knobs knobs;
+  knobs.disk.sync = {10_ms, 0_ms};
+  BrokerWorld w(30, 1, small_config(), knobs);
+  w.create_topic("t", 100);
+  w.run([&](Wire& wire) {
+    DeleteRecordsRequest request;
+    request.timeout_ms = 20'000;
+    request.topics.emplace_back().name = "t";
+    for (int32_t p = 0; p < 100; ++p) {
+      EXPECT_EQ(wire.produce("t", batch_of({"a", "b"}), -1, 8, p).error_code, ErrorCode::kNone);
+      request.topics[0].partitions.push_back({p, Offset(1 + (p % 2)), {}});
+    }
+    const Instant began = wire.runtime().now();
+    const auto answer = wire.ask(request, 2);
+    EXPECT_LT(wire.runtime().now() - began, 1_s) << "that is one sync for each";
+    for (int32_t p = 0; p < 100; ++p)
+      EXPECT_EQ(answer.topics.at(0).partitions.at(p).low_watermark, Offset(1 + (p % 2)));
+  });
+}
+
 TEST(DeleteRecords, TheLogBeginsWhereItWasAskedTo) {
   BrokerWorld w(31);
   w.create_topic("t");

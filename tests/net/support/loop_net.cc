@@ -48,12 +48,17 @@ Result<> LoopConnection::write(Task& task, std::span<const Slice> parts, Instant
       if (closed_ || (pipe->abandoned && !pipe->frozen)) return fail(Errc::kClosed);
       const size_t space = pipe->capacity - std::min(pipe->capacity, pipe->data.size());
       if (space == 0) {
-        TRY(pipe->writable.wait(task, deadline));
+        stalled_since_ = net_.clock_;
+        const Result<> waited = pipe->writable.wait(
+            task, stall_max_ ? std::min(deadline, stalled_since_ + *stall_max_) : deadline);
+        stalled_since_ = Instant::never();
+        TRY(waited);
         continue;
       }
       const size_t count = std::min(space, part.size() - at);
       pipe->data.append(as_text(part.view().subspan(at, count)));
       at += count;
+      written_ += count;
       if (!pipe->frozen) pipe->readable.notify_all();
     }
   }

@@ -53,6 +53,9 @@ class LoopConnection final : public CountedConnection {
   Result<> send_file(Task&, File&, uint64_t, uint64_t, Instant) override {
     return fail(Errc::kUnsupported);
   }
+  void limit_stalls(Duration most) override { stall_max_ = most; }
+  Instant stalled_since() const override { return stalled_since_; }
+  uint64_t taken_bytes() const override { return written_ - out_->data.size(); }
   void close() override;
   Endpoint peer() const override { return peer_; }
   Endpoint local() const override { return local_; }
@@ -64,11 +67,15 @@ class LoopConnection final : public CountedConnection {
   std::shared_ptr<LoopPipe> out_;
   Endpoint local_;
   Endpoint peer_;
+  uint64_t written_ = 0;
+  std::optional<Duration> stall_max_;
+  Instant stalled_since_ = Instant::never();
   bool closed_ = false;
 };
 
 class LoopNet final : public Net {
  public:
+  explicit LoopNet(const Instant& clock) : clock_(clock) {}
   Result<std::unique_ptr<Listener>> listen(Task& task, const Endpoint& at) override;
   Result<std::unique_ptr<Connection>> connect(Task& task, const Endpoint& to,
                                               Instant deadline) override;
@@ -97,6 +104,7 @@ class LoopNet final : public Net {
     WaitQueue arrived;
     bool closed = false;
   };
+  const Instant& clock_;
   std::map<uint16_t, std::shared_ptr<Accepting>> listening_;
   std::vector<std::weak_ptr<LoopPipe>> pipes_;
   uint16_t next_port_ = 40000;
@@ -156,7 +164,7 @@ class LoopRuntime final : public Runtime {
   Instant clock_{1'000'000'000};
   CounterRandom random_;
   SeededEntropy entropy_{1};
-  LoopNet net_;
+  LoopNet net_{clock_};
   LoopLog log_;
   Scope scope_;
 };

@@ -1,0 +1,112 @@
+#include "sim/kafka/themes/promises.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/script.h"
+
+namespace taffrail::sim {
+namespace {
+
+using themes::Script;
+
+// A record is at risk while it waits behind the requests that are in flight to the successor. So
+// the brokers are far apart, and the writers are near and busy.
+void change_leaders_by_plan(Script& play) {
+  Scenario& s = play.s;
+  s.brokers = 4;
+  s.replicas = play.one_of({1U, 1U, 3U});
+  s.stated["clients.acks_one"] = 1;
+  s.stated["raft.election_timeout"] = (1_s).ns;
+  s.stated["net.latency"] = (1_ms).ns;
+  s.stated["net.latency_jitter"] = 0;
+  s.stated["disk.sync"] = (200_us).ns;
+  s.stated["disk.sync_jitter"] = 0;
+  s.stated["topic.write_caching"] = 0;
+  for (uint32_t a = 0; a < s.brokers; ++a)
+    for (uint32_t b = 0; b < a; ++b) play.add(FaultKind::kLinkSlow, {a, b}, 4_s, 70);
+  for (int i = 0; i < 3; ++i) {
+    const FaultKind kind = play.one_of({KafkaFault::kMove, KafkaFault::kMove, KafkaFault::kMove,
+                                        KafkaFault::kElect, KafkaFault::kLend});
+    if (kind == KafkaFault::kMove)
+      play.add(kind, play.brokers(s.replicas), {});
+    else
+      play.add(kind, kind == KafkaFault::kLend ? play.ms(1, 300) : Duration{});
+    play.wait(play.ms(900, 1'300));
+  }
+  if (play.one_in(2)) {
+    const Duration down = play.ms(1, 300);
+    play.add(KafkaFault::kStop, {play.broker()}, down);
+  }
+  play.wait(1_s);
+}
+
+void separate_controllers(Script& play) {
+  play.s.brokers = 6;
+  play.s.seeds = 3;
+  play.s.stated["controllers"] = 3;
+  play.wait(500_ms);
+}
+
+void put_a_directory_back(Script& play) {
+  if (play.one_in(3))
+    separate_controllers(play);
+  else
+    play.s.directories = play.one_of({1U, 2U, 2U});
+  set_plan(play.add(KafkaFault::kAmbush), Plan::kPutBack);
+  play.wait(13_s);
+}
+
+void start_without_controllers(Script& play) {
+  separate_controllers(play);
+  set_plan(play.add(KafkaFault::kAmbush), Plan::kUnregistered);
+  play.wait(13_s);
+}
+
+// The old leader notices nothing until its election timeout has passed.
+void depose_leaders(Script& play) {
+  for (const char* name : {"audit", "clients.reads", "clients.writes"}) play.s.stated[name] = 1;
+  play.s.operations = 20;
+  for (int i = 0; i < 2; ++i) {
+    play.add(KafkaFault::kDepose, 1_s);
+    play.wait(1'500_ms);
+  }
+}
+
+void delete_transactions(Script& play) {
+  play.add(KafkaFault::kOrphan);
+  play.wait(2_s);
+}
+
+}  // namespace
+
+bool has_only_planned_changes(const Scenario& scenario) {
+  return std::ranges::all_of(scenario.faults, [](const Fault& f) {
+    return f.kind == KafkaFault::kMove || f.kind == KafkaFault::kElect ||
+           f.kind == KafkaFault::kLend || f.kind == KafkaFault::kStop ||
+           f.kind == KafkaFault::kRetire || f.kind == FaultKind::kHeal ||
+           f.kind == FaultKind::kReseed || f.kind == FaultKind::kLinkSlow;
+  });
+}
+
+bool draw_promise(Scenario& scenario, Tape& tape) {
+  Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "promise"});
+  if (!draws.hits(1, 12, "a promise is aimed at")) return false;
+  scenario.run = RunKind::kSurvivable;
+  scenario.partitions = 1;
+  scenario.operations = 60;
+  for (uint32_t broker = 1; broker <= kSmallClusterMax; ++broker)
+    scenario.stated[fmt::format("start.n{}", broker)] = 0;
+  Script play(scenario, tape, 1);
+  scenario.metadata_snapshot = play.one_of({0U, 2U, 10U});
+  play.one_of({change_leaders_by_plan, change_leaders_by_plan, put_a_directory_back,
+               put_a_directory_back, start_without_controllers, depose_leaders, depose_leaders,
+               delete_transactions})(play);
+  play.add(FaultKind::kHeal);
+  scenario.length = play.now - Instant{};
+  return true;
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,240 @@
+// How a node advances, tells and checks its position (node/startup/position.h).
+#include <fmt/core.h>
+
+#include "node/node_state.h"
+#include "node/shard/reconciler.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteGoBack("node.go_back");
+
+constexpr std::string_view kPositionService = "position";
+constexpr Duration kPositionInterval = 2_s;
+// Other peers may have seen more of the lost history than the first. A node skips so far ahead that
+// they do not put it in doubt again.
+constexpr uint64_t kPositionSkip = 1 << 20;
+constexpr Duration kIdlePositionInterval = 30_s;
+constexpr uint64_t kPositionMax = uint64_t{1} << 62;
+
+bool has_own_position(BrokerShard& shard) {
+  return shard.runtime().is_first_of_directory() && shard.directory_failure().empty();
+}
+
+void report_position(BrokerShard& shard, const Result<>& saved) {
+  const std::string finding = "position not saved";
+  if (saved) return void(shard.notices().erase(finding));
+  const std::string why = fmt::format(
+      "cannot write {}: {}. Until that succeeds, an old copy of this data directory "
+      "may not be detected",
+      kPositionFile, saved.error().text());
+  if (shard.notices().insert_or_assign(finding, Notice{why, false}).second)
+    shard.runtime().log().warn("node", "{}", why);
+}
+
+}  // namespace
+
+Result<> Node::State::load_position(Task& task) {
+  PositionFile& file = position_.file = TRY(PositionFile::load(task, runtime_));
+  position_.durable = file.own;
+  shard_.set_went_back(file.lacks_logs);
+  struct Found {
+    uint32_t directory = 0;
+    bool has_logs = false;
+    std::optional<uint64_t> position;
+  };
+  // Each shard writes only its own element.
+  const auto found = std::make_shared<std::vector<Found>>(runtime_.shard_count());
+  TRY(on_secondaries(
+      task, [found, lacks = file.lacks_logs](Task& t, SecondaryShard& secondary) -> Result<> {
+        BrokerShard& shard = secondary.shard();
+        shard.set_went_back(lacks);
+        Found& own = found->at(shard.runtime().shard().value);
+        own.directory = shard.runtime().directory();
+        own.has_logs = shard.store() != nullptr && !shard.store()->logs().empty();
+        if (has_own_position(shard)) own.position = TRY(PositionFile::load(t, shard.runtime())).own;
+        return {};
+      }));
+  // The first disk may have been replaced, and the positions of the others must not fall.
+  for (const Found& one : *found) file.own = std::max(file.own, one.position.value_or(0));
+  for (const Found& one : *found) {
+    if (one.directory == 0 || !one.position) continue;
+    const bool has_logs = std::ranges::any_of(
+        *found, [&](const Found& any) { return any.directory == one.directory && any.has_logs; });
+    const uint64_t disk = identity_.more_disks.at(one.directory - 1).low;
+    const auto least = file.disks.find(disk);
+    if (least == file.disks.end() ? has_logs && file.has_gone_back : *one.position < least->second)
+      return go_back(task,
+                     fmt::format("data directory {} is older than the first", one.directory + 1),
+                     file.own);
+    position_.has_news |= file.disks.try_emplace(disk, *one.position).second;
+  }
+  return {};
+}
+
+Result<> Node::State::save_position(Task& task) {
+  const Mutex::Lock lock = TRY(position_.writes.lock(task));
+  const PositionFile file = position_.file;
+  position_.has_news = false;
+  const Result<> saved = file.save(task, runtime_);
+  if (!task.cancelled()) report_position(shard_, saved);
+  if (saved) position_.durable = file.own;
+  position_.has_news |= !saved;
+  return saved;
+}
+
+void Node::State::share_position() {
+  peers_.position_of = [this](const ReplicaId& node) { return position_.file.seen_of(node); };
+  peers_.on_position_seen = std::bind_front(&State::on_position_seen, this);
+  peers_.serve(std::string(kPositionService),
+               [this](Task&, const PeerIdentity& from, const Slice& body) -> Result<Chain> {
+                 ByteReader in(body);
+                 const SeenPosition told{from.replica.disk.low, in.u64()};
+                 if (!in.done() || told.position > kPositionMax)
+                   return fail(Errc::kCorrupt, "the position is malformed");
+                 if (from.cluster != identity_.cluster) return fail(Errc::kUnavailable);
+                 position_.has_news |= position_.file.remember(from.replica.node, told);
+                 return Chain{};
+               });
+}
+
+bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
+  if (seen.disk != identity_.replica.disk.low || seen.position <= position_.durable ||
+      seen.position > kPositionMax)
+    return true;
+  if (stopped_ || std::exchange(position_.is_going_back, true)) return false;
+  runtime_.spawn(scope_, "node/go-back", [this, by, seen](Task& task) {
+    // After an error, the next greeting begins again.
+    const Result<> done = go_back(
+        task, fmt::format("node {} has seen a later state of this node", by.value), seen.position);
+    if (!done && !task.cancelled())
+      runtime_.log().error("node", "cannot record that this node has gone back in time: {}",
+                           done.error().text());
+    position_.is_going_back = false;
+  });
+  return false;
+}
+
+// Returns the disks that have that position now.
+std::map<uint64_t, uint64_t> Node::State::save_further_positions(Task& task, uint64_t next) {
+  std::map<uint64_t, uint64_t> disks;
+  if (runtime_.directory_count() == 1) return disks;
+  const Result<Mutex::Lock> lock = position_.further_writes.lock(task);
+  if (!lock) return disks;
+  // Each shard writes only its own element.
+  const auto saved = std::make_shared<std::vector<uint8_t>>(runtime_.directory_count());
+  (void)on_secondaries(task, [saved, next](Task& t, SecondaryShard& secondary) {
+    BrokerShard& shard = secondary.shard();
+    if (!has_own_position(shard)) return Result<>();
+    const Result<> done = PositionFile{next}.save(t, shard.runtime());
+    if (!t.cancelled()) report_position(shard, done);
+    saved->at(shard.runtime().directory()) = done ? 1 : 0;
+    return Result<>();
+  });
+  if (task.cancelled()) return disks;
+  for (size_t number = 1; number < saved->size(); ++number)
+    if (saved->at(number) != 0) disks[identity_.more_disks.at(number - 1).low] = next;
+  return disks;
+}
+
+// The position moves last, so that a crash before leads here again.
+Result<> Node::State::go_back(Task& task, const std::string& evidence, uint64_t reached) {
+  runtime_.note(kNoteGoBack,
+                [&](Note& note) { note.says("puts all its logs in doubt: {}", evidence); });
+  const std::string why = fmt::format(
+      "{}, so the data directories are an old copy, or come from another backup than those of the "
+      "other nodes. The replicas here catch up from the others, and do not vote until all have "
+      "answered. Partitions with one replica have lost their newer records, whose offsets are used "
+      "again. This note ends at the next restart",
+      evidence);
+  runtime_.log().error("node", "{}", why);
+  shard_.notices()["gone back in time"] = {why, false};
+  position_.file.lacks_logs = true;
+  lineage_.was_harmed = true;
+  TRY(shard_.go_back(task));
+  TRY(on_secondaries(task,
+                     [](Task& t, SecondaryShard& other) { return other.shard().go_back(t); }));
+  TRY(save_lineage(task));
+  if (registered_) keep_reporting();
+  // A disk that has failed or is not mounted is unknown when it returns, and is put in doubt then.
+  const uint64_t next = std::max(position_.file.own, reached) + kPositionSkip;
+  const std::map<uint64_t, uint64_t> disks = save_further_positions(task, next);
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  position_.file.has_gone_back = true;
+  position_.file.disks = disks;
+  position_.file.own = next;
+  return save_position(task);
+}
+
+// A node votes and acknowledges before it has registered. One that runs alone does not count, so
+// that a copy never passes its original.
+void Node::State::run_position(Task& task) {
+  const auto is_connected = [this](BrokerId node) { return peers_.connected(node); };
+  while (runtime_.sleep_for(task, kPositionInterval)) {
+    if (position_.is_going_back ||
+        (!registered_ && std::ranges::none_of(addresses_.linked(), is_connected)))
+      continue;
+    (void)advance_position(task);
+    tell_position(task);
+  }
+}
+
+Result<> Node::State::advance_position(Task& task) {
+  struct Report {
+    uint64_t frames = 0;
+    bool has_all_logs = true;
+  };
+  const auto reports = std::make_shared<std::vector<Report>>(runtime_.shard_count());
+  (void)on_any_shard(task)([reports](BrokerShard& shard) {
+    if (shard.store() == nullptr || !shard.directory_failure().empty()) return false;
+    reports->at(shard.runtime().shard().value) = {shard.store()->wal().last().value,
+                                                  shard.reconciler().has_all_logs()};
+    return false;
+  });
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  uint64_t frames = 0;
+  for (const Report& report : *reports) frames += report.frames;
+  PositionFile& file = position_.file;
+  if (file.lacks_logs && !position_.is_going_back &&
+      std::ranges::all_of(*reports, &Report::has_all_logs)) {
+    file.lacks_logs = false;
+    position_.has_news = true;
+    shard_.set_went_back(false);
+    post_to_secondaries([](SecondaryShard& other) { other.shard().set_went_back(false); });
+  }
+  if (position_.is_going_back) return {};
+  const bool is_idle = std::exchange(position_.frames, frames) == frames;
+  if (is_idle && runtime_.now() < position_.advanced_at + kIdlePositionInterval)
+    return position_.has_news ? save_position(task) : Result<>();
+  position_.advanced_at = runtime_.now();
+  ++file.own;
+  // A disk that hangs must not hold the first directory up.
+  if (runtime_.directory_count() > 1 && !position_.further_writes.is_held())
+    runtime_.spawn(scope_, "node/further-positions", [this, next = file.own](Task& t) {
+      for (const auto& [disk, position] : save_further_positions(t, next))
+        position_.file.disks[disk] = position;
+      if (!position_.is_going_back) (void)save_position(t);
+    });
+  return save_position(task);
+}
+
+void Node::State::tell_position(Task& task) {
+  Scope telling;
+  for (const BrokerId node : addresses_.linked()) {
+    const std::optional<uint64_t> run = peers_.incarnation_of(node);
+    if (!run || position_.told[node] == std::pair(*run, position_.durable)) continue;
+    runtime_.spawn(telling, "node/tell-position",
+                   [this, node, told = std::pair(*run, position_.durable)](Task& t) {
+                     ByteWriter body;
+                     body.u64(told.second);
+                     const Result<Slice> answer =
+                         peers_.call(t, node, kPositionService, {Slice(body.view())},
+                                     runtime_.now() + kPositionInterval / 2);
+                     if (answer || answer.error().code == Errc::kNotFound)
+                       position_.told[node] = told;
+                   });
+  }
+  telling.join(task);
+}
+
+}  // namespace taffrail

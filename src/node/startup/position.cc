@@ -1,0 +1,97 @@
+#include "node/startup/position.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+
+namespace taffrail {
+namespace {
+
+constexpr uint8_t kPositionFormat = 1;
+
+}  // namespace
+
+SeenPosition PositionFile::seen_of(const ReplicaId& of) const {
+  const auto known = peers.find(of.node);
+  if (known == peers.end()) return {};
+  if (of.disk.is_zero()) return known->second.back();
+  const auto seen = std::ranges::find(known->second, of.disk.low, &SeenPosition::disk);
+  return seen == known->second.end() ? SeenPosition{} : *seen;
+}
+
+bool PositionFile::remember(BrokerId node, const SeenPosition& told) {
+  constexpr size_t kDisksMax = 4;
+  std::vector<SeenPosition>& all = peers[node];
+  const auto seen = std::ranges::find(all, told.disk, &SeenPosition::disk);
+  if (seen != all.end() && seen->position >= told.position) return false;
+  if (seen != all.end())
+    all.erase(seen);
+  else if (all.size() >= kDisksMax)
+    all.erase(std::ranges::min_element(all, {}, &SeenPosition::position));
+  all.push_back(told);
+  return true;
+}
+
+Slice PositionFile::encode() const {
+  ByteWriter out;
+  out.u8(kPositionFormat);
+  out.u64(own);
+  out.u8(lacks_logs ? 1 : 0);
+  out.u8(has_gone_back ? 1 : 0);
+  out.u32(static_cast<uint32_t>(disks.size()));
+  for (const auto& [disk, position] : disks) {
+    out.u64(disk);
+    out.u64(position);
+  }
+  for (const auto& [node, all] : peers)
+    for (const SeenPosition& seen : all) {
+      out.i32(node.value);
+      out.u64(seen.disk);
+      out.u64(seen.position);
+    }
+  out.u32(crc32c(out.view()));
+  return Slice(out.view());
+}
+
+Result<PositionFile> PositionFile::decode(ByteView bytes) {
+  if (bytes.size() < 5 || ByteReader(bytes.last(4)).u32() != crc32c(bytes.first(bytes.size() - 4)))
+    return fail(Errc::kCorrupt, "its checksum does not match");
+  ByteReader in(bytes.first(bytes.size() - 4));
+  if (const uint8_t format = in.u8(); format != kPositionFormat)
+    return fail(Errc::kUnsupported, fmt::format("{} has format {}, which this version cannot read",
+                                                kPositionFile, format));
+  PositionFile file{in.u64(), in.u8() != 0};
+  file.has_gone_back = in.u8() != 0;
+  for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const uint64_t disk = in.u64();
+    file.disks[disk] = in.u64();
+  }
+  while (in.ok() && in.left() > 0) {
+    const BrokerId node(in.i32());
+    file.peers[node].push_back({in.u64(), in.u64()});
+  }
+  if (!in.done()) return fail(Errc::kCorrupt, "it is malformed");
+  return file;
+}
+
+Result<PositionFile> PositionFile::load(Task& task, Runtime& runtime) {
+  const Result<std::string> bytes = read_file(task, runtime.disk(), kPositionFile, 16_MiB);
+  if (!bytes && bytes.error().code == Errc::kNotFound) return PositionFile{};
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  Result<PositionFile> read = bytes ? decode(as_bytes(*bytes)) : std::unexpected(bytes.error());
+  if (read || read.error().code == Errc::kUnsupported) return read;
+  runtime.log().warn("node",
+                     "{} cannot be read ({}), so this start cannot tell whether the data "
+                     "directory is an old copy",
+                     kPositionFile, read.error().text());
+  // Positions grow far more slowly than this.
+  return PositionFile{static_cast<uint64_t>(std::max<int64_t>(runtime.wall_now().ms, 1)) << 10};
+}
+
+Result<> PositionFile::save(Task& task, Runtime& runtime) const {
+  return replace_file(task, runtime.disk(), kPositionFile, encode().view());
+}
+
+}  // namespace taffrail

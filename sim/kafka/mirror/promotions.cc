@@ -238,6 +238,11 @@ Result<> Mirroring::rejoin() {
     if (topic.name != kSchemas) TRY(rescue(topic));
     TRY(remove(*history_.find(standby(), topic.name)));
   }
+  // A topic that the new primary lacks is left alone, and would take the name of its later copy.
+  for (auto& [id, topic] : history_.topics)
+    if (topic.site == standby() && topic.is_writable() && is_of_programs(topic.name) &&
+        history_.find(at_, topic.name) == nullptr)
+      TRY(remove(topic));
   desk_.link = Link::kFollows;
   return {};
 }

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/internal_topics.h"
+#include "base/key_bytes.h"
 #include "base/text/strings.h"
 #include "controller/coordinator_partitions.h"
 #include "coordinator/kinds.h"
@@ -64,7 +65,7 @@ Result<Chain> seal_coordinator(Task& task, BrokerContext& shard, const Partition
 
 Result<Chain> serve_seal(Task& task, BrokerContext& broker, const Slice& body) {
   ByteReader in(body);
-  const PartitionKey key{Uuid{in.u64(), in.u64()}, in.i32()};
+  const PartitionKey key = read_key(in);
   const uint64_t token = in.u64();
   const auto step = static_cast<SealStep>(in.u8());
   if (!in.done() || key.partition < 0 || step > SealStep::kSeal)
@@ -87,9 +88,7 @@ TransactionSeal::TransactionSeal(BrokerContext& broker, const TopicRecord& topic
 
 Result<Slice> TransactionSeal::ask(Task& task, BrokerId node, int32_t partition, SealStep step) {
   ByteWriter out;
-  out.u64(topic_.high);
-  out.u64(topic_.low);
-  out.i32(partition);
+  write_key(out, {topic_, partition});
   out.u64(token_);
   out.u8(static_cast<uint8_t>(step));
   const Slice question(out.view());

@@ -1,7 +1,5 @@
 #include "sim/kafka/themes/placement.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "sim/kafka/run/settings.h"
@@ -86,13 +84,7 @@ void replace_disk_during_stuck_move(Script& play) {
 bool draw_placement(Scenario& scenario, Tape& tape) {
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "placement"});
   if (!draws.hits(1, 30, "the planner is aimed at")) return false;
-  scenario.run = RunKind::kSurvivable;
-  scenario.partitions = 1;
-  scenario.operations = 30;
-  for (uint32_t broker = 1; broker <= kSmallClusterMax; ++broker)
-    scenario.stated[fmt::format("start.n{}", broker)] = 0;
-  Script play(scenario, tape, 1);
-  scenario.metadata_snapshot = play.one_of({0U, 2U, 10U});
+  Script play = themes::begin_aimed(scenario, tape, 30);
   play.one_of({join_uneven_racks, decommission_beside_lost_majorities, grow_from_one_node,
                change_factors, replace_disk_during_stuck_move})(play);
   play.add(FaultKind::kHeal);

@@ -1,7 +1,5 @@
 #include "sim/kafka/themes/promises.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "sim/kafka/run/settings.h"
@@ -94,13 +92,7 @@ bool has_only_planned_changes(const Scenario& scenario) {
 bool draw_promise(Scenario& scenario, Tape& tape) {
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "promise"});
   if (!draws.hits(1, 12, "a promise is aimed at")) return false;
-  scenario.run = RunKind::kSurvivable;
-  scenario.partitions = 1;
-  scenario.operations = 60;
-  for (uint32_t broker = 1; broker <= kSmallClusterMax; ++broker)
-    scenario.stated[fmt::format("start.n{}", broker)] = 0;
-  Script play(scenario, tape, 1);
-  scenario.metadata_snapshot = play.one_of({0U, 2U, 10U});
+  Script play = themes::begin_aimed(scenario, tape, 60);
   play.one_of({change_leaders_by_plan, change_leaders_by_plan, put_a_directory_back,
                put_a_directory_back, start_without_controllers, depose_leaders, depose_leaders,
                delete_transactions})(play);

@@ -1,5 +1,9 @@
 #include "sim/kafka/themes/script.h"
 
+#include <fmt/core.h>
+
+#include "sim/kafka/run/settings.h"
+
 namespace taffrail::sim::themes {
 
 Fault& Script::add_harm() {
@@ -15,6 +19,17 @@ Fault& Script::add_harm() {
   harm.amount = group;
   set_aim(harm, aim);
   return harm;
+}
+
+Script begin_aimed(Scenario& scenario, Tape& tape, uint32_t operations) {
+  scenario.run = RunKind::kSurvivable;
+  scenario.partitions = 1;
+  scenario.operations = operations;
+  for (uint32_t broker = 1; broker <= kSmallClusterMax; ++broker)
+    scenario.stated[fmt::format("start.n{}", broker)] = 0;
+  Script play(scenario, tape, 1);
+  scenario.metadata_snapshot = play.one_of({0U, 2U, 10U});
+  return play;
 }
 
 void Script::restart_all() {

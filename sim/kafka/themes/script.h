@@ -64,6 +64,10 @@ class Script {
   uint32_t next_id_;
 };
 
+/// Begins a small scenario that is aimed at one situation: it is survivable, has one partition, and
+/// all its brokers start at once.
+Script begin_aimed(Scenario& scenario, Tape& tape, uint32_t operations);
+
 // damage.cc
 void damage_theme(Script& play);
 void group_sizes_theme(Script& play);

@@ -192,17 +192,16 @@ Result<> Node::State::advance_position(Task& task) {
     return false;
   });
   if (task.cancelled()) return fail(Errc::kCancelled);
+  if (position_.is_going_back) return {};
   uint64_t frames = 0;
   for (const Report& report : *reports) frames += report.frames;
   PositionFile& file = position_.file;
-  if (file.lacks_logs && !position_.is_going_back &&
-      std::ranges::all_of(*reports, &Report::has_all_logs)) {
+  if (file.lacks_logs && std::ranges::all_of(*reports, &Report::has_all_logs)) {
     file.lacks_logs = false;
     position_.has_news = true;
     shard_.set_went_back(false);
     post_to_secondaries([](SecondaryShard& other) { other.shard().set_went_back(false); });
   }
-  if (position_.is_going_back) return {};
   const bool is_idle = std::exchange(position_.frames, frames) == frames;
   if (is_idle && runtime_.now() < position_.advanced_at + kIdlePositionInterval)
     return position_.has_news ? save_position(task) : Result<>();

@@ -246,7 +246,8 @@ Result<bool> RaftGroup::step_to_members(std::vector<ReplicaId> voters,
 }
 
 // A TimeoutNow may arrive after its transfer was given up. A leader that is no voter steps down as
-// soon as that is committed. A node that stops stands by, whether or not it finds a successor.
+// soon as that is committed. A node that hands over before a stop stands by, also without a
+// successor.
 bool RaftGroup::may_be_replaced() const {
   const Raft& raft = state_->raft;
   return raft.timeout_now_term() == raft.term() || raft.stands_by() ||

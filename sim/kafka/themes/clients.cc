@@ -38,7 +38,7 @@ bool has_clients(const Scenario& scenario, std::string_view setting) {
 
 bool has_drawn_transactions(const Scenario& scenario) {
   return has_clients(scenario, "clients.writes") || has_clients(scenario, "clients.pipeline") ||
-         has_access_clients(scenario);
+         has_clients(scenario, "clients.members") || has_access_clients(scenario);
 }
 
 bool has_drawn_groups(const Scenario& scenario) {

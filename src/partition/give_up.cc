@@ -305,6 +305,8 @@ Result<> GivingUp::fill_first_hole() {
     if (!marker.commit || !is_placed)
       report_transaction(marker.producer, gap->base_offset, is_placed);
   }
+  for (size_t i = 0; may_hold_marker && i < markers->doubtful.size(); ++i)
+    unreported_.emplace(markers->doubtful[i], gap->base_offset);
   for (const auto& [producer, offset] : std::exchange(unreported_, {}))
     report_transaction(producer, offset, /*is_aborted=*/false);
   return replace(stand_ins.entries);
@@ -462,14 +464,14 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
 }
 
 // A producer that begins a transaction or an epoch has surely lost a marker. One that goes on with
-// a marker has lost none, unless the gap is wide enough to hold a part of its next transaction too.
+// a marker has likely lost none, but a transaction without batches here leaves a marker too.
 void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
   std::vector<EndMarker>& markers = lost.possible;
   enum class Next : uint8_t { kNewEpoch, kUnknown, kSameEpoch, kMarker };
-  std::map<ProducerId, ProducerEpoch> unseen;
+  std::map<ProducerId, EndMarker> unseen;
   std::map<ProducerId, Next> next;
   for (const EndMarker& marker : markers) {
-    unseen[marker.producer] = marker.epoch;
+    unseen[marker.producer] = marker;
     next[marker.producer] = Next::kUnknown;
   }
   const auto on_command = [&](const PartitionCommand& command) {
@@ -479,12 +481,15 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
   const auto on_batch = [&](const BatchView& batch, EntryId) {
     const auto found = unseen.extract(batch.producer_id());
     if (!found) return !unseen.empty();
-    const int epochs_later = batch.producer_epoch().value - found.mapped().value;
-    // The commit of the open transaction itself raises the epoch by at most one.
-    if (const std::optional<EndMarker> marker = read_end_marker(batch))
-      next[found.key()] = marker->commit && epochs_later > 1 ? Next::kNewEpoch : Next::kMarker;
-    else
+    const int epochs_later = batch.producer_epoch().value - found.mapped().epoch.value;
+    // The commit of the open transaction itself raises the epoch by at most one. An abort cannot
+    // have ended a transaction that this replica has seen commit.
+    if (const std::optional<EndMarker> marker = read_end_marker(batch)) {
+      const bool is_of_later = marker->commit ? epochs_later > 1 : found.mapped().commit;
+      next[found.key()] = is_of_later ? Next::kNewEpoch : Next::kMarker;
+    } else {
       next[found.key()] = epochs_later > 0 ? Next::kNewEpoch : Next::kSameEpoch;
+    }
     return !unseen.empty();
   };
   // Further damage only leaves the rest unknown.
@@ -495,8 +500,10 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
     return std::pair(rank(marker), lost.limit_of(marker));
   });
   lost.certain = static_cast<size_t>(std::ranges::count(markers, Next::kNewEpoch, rank));
-  if (gap.end - gap.first == 1)
-    std::erase_if(markers, [&](const EndMarker& marker) { return rank(marker) == Next::kMarker; });
+  if (gap.end - gap.first > 1) return;
+  for (const EndMarker& marker : markers)
+    if (rank(marker) == Next::kMarker && !marker.commit) lost.doubtful.push_back(marker.producer);
+  std::erase_if(markers, [&](const EndMarker& marker) { return rank(marker) == Next::kMarker; });
 }
 
 }  // namespace

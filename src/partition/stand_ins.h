@@ -16,6 +16,7 @@ struct LostMarkers {
   std::map<Offset, EndMarker> known;  ///< By their offsets, which lie in the gap.
   std::vector<EndMarker> possible;    ///< The likeliest first.
   size_t certain = 0;                 ///< So many of those are proven.
+  std::vector<ProducerId> doubtful;   ///< They get no marker, because their next batch is one.
   bool may_have_queues = true;        ///< If not, a kGiveUp has no effect, and needs no index.
   /// The partition has transactions, so the gap needs a stand-in (ProducerTable::start_of).
   bool may_have_begin = false;

@@ -346,8 +346,8 @@ Result<> Mirroring::promote() {
     state.is_forking = true;
     state.fork = p_.log.next_offset();
     state.fork_stable = p_.producers.oldest_open().value_or(state.fork);
-    // A rescue begins there, and nobody knows from which offset a diverged source differs.
-    if (state.stop == MirrorStop::kDiverged) state.fork_stable = Offset(0);
+    // A rescue begins there, and a stopped copy cannot tell from where its source differs.
+    if (state.stop != MirrorStop::kNone) state.fork_stable = Offset(0);
     TRY(write(state, "the fork"));
   }
   for (const auto& [id, producer] : p_.producers.applied())

@@ -26,6 +26,7 @@ class MirrorJudge final : public HistoryReader {
   /// A source that has lost entries gives no evidence either way while it is shorter than an empty
   /// copy, or has not reached the epoch of a compacted one. The partition then waits, and says why.
   bool may_wait(const PartitionKey& key);
+  bool has_waiting_partition(Site site);
 
   // judge_rounds.cc
   void see_topic(Topic& topic, const TopicMirror& before, const ClusterImage& image) override;

@@ -172,6 +172,13 @@ bool MirrorJudge::has_commit(const Topic& copy, std::optional<size_t> commit) {
          });
 }
 
+bool MirrorJudge::has_waiting_partition(Site site) {
+  return std::ranges::any_of(history_.partitions(site), [&](const PartitionKey& key) {
+    return history_.topics[key.topic].follows() &&
+           history_.log(key).state.stop == MirrorStop::kNone && may_wait(key);
+  });
+}
+
 std::string MirrorJudge::what_lags(const Topic& copy, bool may_stop) {
   const Topic& source = history_.topics[copy.mirror.source_id];
   std::set<int32_t> stopped;
@@ -183,6 +190,8 @@ std::string MirrorJudge::what_lags(const Topic& copy, bool may_stop) {
   }
   if (!source.exists) return stopped.empty() ? "follows a deleted topic" : "";
   if (stopped.empty() && copy.partitions > source.partitions) return "has a lost partition";
+  // A stopped topic is outside rounds, and a partition that waits holds up those of all topics.
+  const bool lacks_rounds = !stopped.empty() || has_waiting_partition(copy.site);
   for (int32_t p = 0; p < (stopped.empty() ? source : copy).partitions; ++p) {
     const Branch& log = history_.log({copy.id, p});
     const Branch& original = history_.log({source.id, p});
@@ -191,14 +200,13 @@ std::string MirrorJudge::what_lags(const Topic& copy, bool may_stop) {
       return fmt::format("has reached offset {} of {} in partition {}", log.end.value,
                          original.end.value, p);
     check_lost_keys({copy.id, p});
-    // A stopped topic is outside rounds.
-    if (!stopped.empty()) continue;
+    if (lacks_rounds) continue;
     if (log.state.is_incomplete || log.state.round_end == kNoOffset) return "completes no round";
     if (!copy.mirror.has_own_retention && !copy.keeps_jobs && log.start < original.start)
       return "keeps records that the source has deleted";
     check_keys({copy.id, p}, copy.mirror);
   }
-  if (!stopped.empty() || has_commit(copy, last_commit(source))) return {};
+  if (lacks_rounds || has_commit(copy, last_commit(source))) return {};
   return "lacks the last committed offset";
 }
 

@@ -100,7 +100,8 @@ Result<Backup*> BackingUp::back_up(bool keeps) {
 Backup* BackingUp::draw_backup(Site site, bool may_be_lent) {
   std::vector<Backup*> fit;
   for (auto& [id, backup] : judge_.backups)
-    if (backup.site == site && (may_be_lent || !backup.is_lent) && judge_.is_restorable(backup) &&
+    if (backup.site == site && (may_be_lent || !backup.is_lent) &&
+        judge_.check_restorable(backup) &&
         std::ranges::count(backup.manifest->topics, kOrders, &TierTopic::name) > 0)
       fit.push_back(&backup);
   const auto is_whole = [](const Backup* backup) { return backup->manifest->backup.is_whole; };

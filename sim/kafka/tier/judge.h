@@ -64,7 +64,7 @@ class BucketJudge final : public HistoryReader {
   void see_rewind(Site site) override;
   /// The lines that a backup of the site lists, and that their partitions have lost.
   std::set<uint64_t> lost_lines(Site site);
-  bool is_restorable(const Backup& backup);
+  Result<> check_restorable(const Backup& backup);
   /// It must also hold the commits that were acknowledged before `asked`.
   void check_commits(const Backup& backup, Instant asked = {});
   /// The offset of kGroup in that topic; kNoOffset if the backup has none.

@@ -90,8 +90,6 @@ void BucketJudge::find_branch(Backup& backup, const TierPartition& entry) {
   const bool is_whole = backup.manifest->backup.is_whole;
   const Topic& topic = history_.topics[entry.key.topic];
   const std::deque<Branch>& branches = history_.branches(entry.key);
-  // Old disks may bring a deleted topic back, but not its objects.
-  if (topic.was_gone && topic.exists && history_.excuse("a lost deletion")) return;
   std::string why;
   bool lacks_object = false;
   for (const Branch& truth : branches | std::views::reverse) {
@@ -103,6 +101,8 @@ void BucketJudge::find_branch(Backup& backup, const TierPartition& entry) {
     lacks_object |= same.error().code == Errc::kNotFound;
     if (why.empty()) why = same.error().message;
   }
+  // Old disks may bring a deleted topic back, but not its objects.
+  if (topic.was_gone && topic.exists && history_.excuse("a lost deletion")) return;
   // A late PUT may bring a manifest whose item was lost. No client was told of that backup, and
   // nothing kept its objects.
   backup.has_expired |= lacks_object && backup.is_unlisted;
@@ -140,12 +140,18 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
   }
 }
 
-bool BucketJudge::is_restorable(const Backup& backup) {
-  return backup.counts() && !backup.is_unwanted &&
-         std::ranges::all_of(backup.manifest->partitions, [&](const TierPartition& entry) {
-           return backup.branches.contains(entry.key) &&
-                  compare(entry, *backup.branches.at(entry.key), entry.start);
-         });
+Result<> BucketJudge::check_restorable(const Backup& backup) {
+  if (!backup.counts() || backup.is_unwanted) return fail(Errc::kNotFound, "the backup is gone");
+  for (const TierPartition& entry : backup.manifest->partitions) {
+    const auto truth = backup.branches.find(entry.key);
+    const Result<> same = truth == backup.branches.end()
+                              ? fail(Errc::kNotFound, "it has deleted objects")
+                              : compare(entry, *truth->second, entry.start);
+    if (!same)
+      return fail(same.error(),
+                  fmt::format("{}-{}", history_.topics[entry.key.topic].name, entry.key.partition));
+  }
+  return {};
 }
 
 std::optional<bool> BucketJudge::includes(const Backup& backup, const Place* place) {

@@ -26,9 +26,9 @@ Result<RestoreRecord> BackingUp::plan_restore(Site from, Site to, bool is_whole)
     else
       TRY(ask({.action = Action::kKeep, .name = backup->record.id}));
     if (!backup->promised) backup->promised = history_.metadata_seen[from];
-    return require(judge_.is_restorable(*backup) &&
-                       std::ranges::count(backup->manifest->topics, kOrders, &TierTopic::name) > 0,
-                   "the backup names deleted objects");
+    TRY(judge_.check_restorable(*backup));
+    return require(std::ranges::count(backup->manifest->topics, kOrders, &TierTopic::name) > 0,
+                   "the backup lacks the topic");
   };
   if (sites_.gone != from) TRY(insist("keep a backup", keep));
   if (backup == nullptr) return fail(Errc::kNotFound, "the site has left no backup");

@@ -7,8 +7,12 @@ namespace taffrail {
 void DurableQueue::send_once_durable(RaftGroupState& g, const effect::SendOnceDurable& message) {
   pending_.push_back({g.log.last_sequence(), g.key, g.incarnation, std::nullopt});
   messages_.push_back({g.raft.term(), message});
-  if (const auto* ack = std::get_if<AppendReply>(&message.message))
-    g.last_ack = {pending_.back().sequence, ack->serial, ack->match};
+  if (const auto* ack = std::get_if<AppendReply>(&message.message)) {
+    const auto& last = g.last_ack;
+    if (last.number > released_ && last.serial < ack->serial && last.match < ack->match)
+      messages_[last.number - released_ - 1].outdated_at = pending_.back().sequence;
+    g.last_ack = {released_ + messages_.size(), ack->serial, ack->match};
+  }
   release_if_durable();
 }
 
@@ -58,17 +62,15 @@ void DurableQueue::release_mark(const Pending& item, WalSequence durable) {
 }
 
 void DurableQueue::release_message(const Pending& item, WalSequence durable) {
-  const auto [term, promise] = std::move(messages_.front());
+  const auto [term, promise, outdated_at] = std::move(messages_.front());
   messages_.pop_front();
+  ++released_;
   RaftGroupState* g = driver_.find(item.key, item.incarnation);
   // Do not send an acknowledgement from an earlier term: its entries may have been truncated.
   if (g == nullptr || !g->quarantine.empty() || term != g->raft.term()) return;
   // A later acknowledgement of the same sync says all that this one would. To leave a message out
   // is safe, because the network may lose it too.
-  if (const auto* ack = std::get_if<AppendReply>(&promise.message);
-      ack != nullptr && ack->serial < g->last_ack.serial && ack->match < g->last_ack.match &&
-      g->last_ack.sequence <= durable)
-    return;
+  if (outdated_at && *outdated_at <= durable) return;
   if (promise.to == driver_.self) {
     Effects effects = driver_.new_effects();
     g->raft.step(driver_.self, promise.message, driver_.runtime.now(), effects);

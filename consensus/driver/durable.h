@@ -30,6 +30,8 @@ class DurableQueue {
   struct PendingMessage {
     Term term;  ///< The message is dropped if this term has ended.
     effect::SendOnceDurable what;
+    /// What the next acknowledgement waits for, if it says all that this one does.
+    std::optional<WalSequence> outdated_at = {};
   };
   void release_if_durable();
   void release_mark(const Pending& item, WalSequence durable);
@@ -38,6 +40,7 @@ class DurableQueue {
   DriverState& driver_;
   std::deque<Pending> pending_;  ///< In the order of the write-ahead log.
   std::deque<PendingMessage> messages_;
+  uint64_t released_ = 0;   ///< So many messages have left `messages_`.
   bool releasing_ = false;  ///< on_durable() is running.
 };
 

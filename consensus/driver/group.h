@@ -53,9 +53,9 @@ struct RaftGroupState {
   Term opened_term;    ///< Leader: the term whose first entry is committed,
   LogIndex opened_at;  ///< and that entry's index.
   WalSequence marked;  ///< The log's sequence at the last persist mark.
-  /// Follower: the last acknowledgement that was queued, and the sequence that it waits for.
+  /// Follower: the last acknowledgement that was queued, and its number in the DurableQueue.
   struct {
-    WalSequence sequence;
+    uint64_t number = 0;
     uint64_t serial = 0;
     LogIndex match;
   } last_ack;

@@ -9,7 +9,7 @@
 namespace taffrail::test {
 namespace {
 
-TEST(ReplicationCost, AFollowerSendsOneAcknowledgementForTheRequestsOfItsLastSync) {
+TEST(ReplicationCost, AFollowerSendsOneAcknowledgementForTheRequestsOfOneSync) {
   PartitionWorld w(1);
   const uint32_t leader = w.leader().value();
   ASSERT_FALSE(w.write(leader, timed_batch(1)));
@@ -32,11 +32,8 @@ TEST(ReplicationCost, AFollowerSendsOneAcknowledgementForTheRequestsOfItsLastSyn
   w.world.run_for(100_ms);
   w.cluster.on_step = nullptr;
   EXPECT_EQ(w.replica(leader)->view().high_watermark, Offset(11));
-  // An acknowledgement is left out only in favour of the newest, which may await a later sync.
-  size_t sent = 0;
-  for (const auto& [sync, count] : replies) sent += count;
-  EXPECT_LT(sent, requests) << "some requests share a sync";
-  EXPECT_EQ(replies.rbegin()->second, 1u);
+  EXPECT_LT(replies.size(), requests) << "some requests share a sync";
+  for (const auto& [sync, count] : replies) EXPECT_EQ(count, 1u) << sync.value;
 }
 
 }  // namespace

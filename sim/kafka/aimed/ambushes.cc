@@ -303,14 +303,20 @@ void lay_lost_deletion(Ambush& a) {
 }
 
 // The first start after a copy is put back. The victim then starts again from the copy.
-enum class Detour : uint8_t { kNone, kEmptyDisks, kSecondUnmounted, kOnlySecondIsOld };
+enum class Detour : uint8_t {
+  kNone,
+  kEmptyDisks,
+  kSecondUnmounted,
+  kOnlySecondIsOld,
+  kFirstIsNew,
+};
 
 Detour draw_detour(Ambush& a, uint32_t victim) {
   const NodeId node = a.stage.cluster.broker(victim);
   World& world = a.stage.world;
   Stream& draws = a.stage.draws(a.fault);
   if (world.disk_count(node) > 1 && &a.disk(victim) == &world.disk(node, 1))
-    return static_cast<Detour>(draws.draw(4, "the first start"));
+    return static_cast<Detour>(draws.draw(5, "the first start"));
   return draws.hits(1, 3, "the first start") ? Detour::kEmptyDisks : Detour::kNone;
 }
 
@@ -332,7 +338,7 @@ void lay_put_back(Ambush& a) {
   for (uint32_t d = 0; d < world.disk_count(node); ++d) {
     const bool is_empty =
         detour == Detour::kEmptyDisks || (detour == Detour::kSecondUnmounted && d == 1);
-    first->push_back(is_empty ? DiskImage() : copy(d));
+    first->push_back(is_empty || (detour == Detour::kFirstIsNew && d == 0) ? DiskImage() : copy(d));
     if (is_empty || (detour == Detour::kOnlySecondIsOld && d == 1)) later->emplace(d, copy(d));
   }
   // Without two of its controllers, the victim cannot register again.

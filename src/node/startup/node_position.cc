@@ -63,10 +63,16 @@ Result<> Node::State::load_position(Task& task) {
         *found, [&](const Found& any) { return any.directory == one.directory && any.has_logs; });
     const uint64_t disk = identity_.more_disks.at(one.directory - 1).low;
     const auto least = file.disks.find(disk);
-    if (least == file.disks.end() ? has_logs && file.has_gone_back : *one.position < least->second)
+    const bool is_unknown = least == file.disks.end();
+    // The node has gone on without it, so no peer can tell its age any more.
+    const bool is_late = file.has_gone_back || (!file.peers.empty() && *one.position > 0);
+    if (is_unknown ? has_logs && is_late : *one.position < least->second)
       return go_back(task,
                      fmt::format("data directory {} is older than the first", one.directory + 1),
                      file.own);
+    // Peers may hear of a position before the further directories have it.
+    if (is_unknown && has_logs && (file.inherited == 0 || *one.position < file.inherited))
+      file.inherited = *one.position + 1;
     position_.has_news |= file.disks.try_emplace(disk, *one.position).second;
   }
   return {};
@@ -99,9 +105,10 @@ void Node::State::share_position() {
 }
 
 bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
-  if (seen.disk != identity_.replica.disk.low || seen.position <= position_.durable ||
-      seen.position > kPositionMax)
-    return true;
+  const bool is_of_this_disk = seen.disk == identity_.replica.disk.low;
+  if (!is_of_this_disk && position_.file.inherited == 0) return true;
+  const uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited;
+  if (seen.position <= reached || seen.position > kPositionMax) return true;
   if (stopped_ || std::exchange(position_.is_going_back, true)) return false;
   runtime_.spawn(scope_, "node/go-back", [this, by, seen](Task& task) {
     // After an error, the next greeting begins again.
@@ -161,6 +168,7 @@ Result<> Node::State::go_back(Task& task, const std::string& evidence, uint64_t 
   const std::map<uint64_t, uint64_t> disks = save_further_positions(task, next);
   if (task.cancelled()) return fail(Errc::kCancelled);
   position_.file.has_gone_back = true;
+  position_.file.inherited = 0;
   position_.file.disks = disks;
   position_.file.own = next;
   return save_position(task);

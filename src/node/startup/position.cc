@@ -16,9 +16,8 @@ constexpr uint8_t kPositionFormat = 1;
 SeenPosition PositionFile::seen_of(const ReplicaId& of) const {
   const auto known = peers.find(of.node);
   if (known == peers.end()) return {};
-  if (of.disk.is_zero()) return known->second.back();
   const auto seen = std::ranges::find(known->second, of.disk.low, &SeenPosition::disk);
-  return seen == known->second.end() ? SeenPosition{} : *seen;
+  return seen == known->second.end() ? known->second.back() : *seen;
 }
 
 bool PositionFile::remember(BrokerId node, const SeenPosition& told) {
@@ -40,6 +39,7 @@ Slice PositionFile::encode() const {
   out.u64(own);
   out.u8(lacks_logs ? 1 : 0);
   out.u8(has_gone_back ? 1 : 0);
+  out.u64(inherited);
   out.u32(static_cast<uint32_t>(disks.size()));
   for (const auto& [disk, position] : disks) {
     out.u64(disk);
@@ -64,6 +64,7 @@ Result<PositionFile> PositionFile::decode(ByteView bytes) {
                                                 kPositionFile, format));
   PositionFile file{in.u64(), in.u8() != 0};
   file.has_gone_back = in.u8() != 0;
+  file.inherited = in.u64();
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const uint64_t disk = in.u64();
     file.disks[disk] = in.u64();

@@ -16,6 +16,7 @@ namespace taffrail {
 namespace {
 
 constexpr size_t kSalvagedEntriesMax = 65'536;
+constexpr size_t kUnconfirmedBytesMax = 64_MiB;
 constexpr Duration kSalvageTimeout = 5_s;
 
 auto may_repair(const ReplicaId& other) {
@@ -427,7 +428,16 @@ Result<std::vector<Entry>> Salvage::read_unconfirmed(Task& task, const LogGap& g
   }
   std::vector<Entry> best;
   for (const ReplicaId& other : others_) {
-    std::vector<Entry> entries = TRY(read_held(task, other, gap.first, gap.end));
+    // A transaction is taken only whole, and an answer may end within one.
+    std::vector<Entry> entries;
+    for (size_t bytes = 0; bytes < kUnconfirmedBytesMax;) {
+      const LogIndex next = gap.first + std::ssize(entries);
+      if (next >= gap.end) break;
+      const std::vector<Entry> more = TRY(read_held(task, other, next, gap.end));
+      if (more.empty()) break;
+      for (const Entry& entry : more) bytes += sizeof(Entry) + entry.payload.size();
+      entries.insert(entries.end(), more.begin(), more.end());
+    }
     entries.resize(count_fitting(g_, gap, before, entries));
     if (entries.empty() || (has_header && entries.front().meta.term != gap.term)) continue;
     if (TRY(contradicts(task, other, before.id()))) continue;

@@ -256,6 +256,17 @@ Violation GroupChecker::with_commit(Violation violation, LogIndex index) const {
   return violation;
 }
 
+GroupChecker GroupChecker::before(LogIndex cut) const {
+  GroupChecker kept;
+  kept.committed_earlier_ = cut - 1;
+  if (cut <= committed_.known_from()) return kept;
+  kept.committed_ = committed_;
+  if (cut <= committed()) kept.committed_.truncate_from(cut);
+  for (const LogView::Membership& membership : memberships_)
+    if (membership.index < cut) kept.memberships_.push_back(membership);
+  return kept;
+}
+
 // The last one that was committed up to there.
 const LogView::Membership* GroupChecker::membership_at(LogIndex index) const {
   const auto behind =

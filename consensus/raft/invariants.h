@@ -37,6 +37,8 @@ class GroupChecker {
  public:
   /// Leaders had committed the entries up to `index` before this checker began.
   void set_committed_earlier(LogIndex index) { committed_earlier_ = index; }
+  /// A new checker that knows only the committed entries before `cut`, because the rest are lost.
+  GroupChecker before(LogIndex cut) const;
   /// The time of the calls that follow. It only dates the facts of violations.
   void set_time(Instant now) { now_ = now; }
   std::optional<Violation> check(std::span<const ReplicaView> replicas);

@@ -483,7 +483,10 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
     if (losses_.give_up(key, from)) {
+      // A second loss may follow before any replica shows these entries as committed again.
+      GroupChecker kept = group.checker.before(from);
       group.restart_checks(from);
+      group.checker = std::move(kept);
       group.note_departed(raft.assignment());
     }
     // A sole voter's start may have made holes, which this leader is about to fill with stand-ins.

@@ -154,8 +154,15 @@ void MirrorJudge::see_expiry(const PartitionKey& key, const std::vector<Offset>&
 // An old primary keeps its log when it begins to follow.
 void MirrorJudge::check_prefix(const PartitionKey& key, Offset end) {
   const Branch& source = history_.branches(source_of(key))[history_.log(key).source_branch];
-  for (const auto& [at, item] : history_.log(key).items)
-    if (const Item* there = source.find(at); at < end && there && !there->is_same(item))
+  const Branch& log = history_.log(key);
+  // Compaction may have removed both records.
+  const auto is_gone = [&](Offset at) {
+    return history_.topics[key.topic].was_compacted && log.is_obsolete(at, /*is_strict=*/true) &&
+           source.is_obsolete(at, /*is_strict=*/true);
+  };
+  for (const auto& [at, item] : log.items)
+    if (const Item* there = source.find(at);
+        at < end && there && !there->is_same(item) && !is_gone(at))
       history_.blame(history_.at(
           violated(kSameRecords, "it follows with {} at offset {}, where the source has {}",
                    text_of(&item), at.value, text_of(there)),

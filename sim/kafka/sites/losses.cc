@@ -166,7 +166,10 @@ Result<> Procedure::recover() {
   for (const PartitionKey& key : history_.partitions(at_))
     if (const Branch& log = history_.log(key); log.revived > log.start)
       TRY(insist("delete records again", [&]() -> Result<> {
-        return history_.topics[key.topic].is_writable() ? trim_to(key, log.revived) : Result<>();
+        const Topic& topic = history_.topics[key.topic];
+        if (!topic.is_writable()) return {};
+        if (topic.keeps_all) TRY(alter(at_, topic.name, {{"cleanup.policy", "delete"}}));
+        return trim_to(key, log.revived);
       }));
   if (desk_.link == Link::kFollows) TRY(overwrite());
   programs_.start(at_);

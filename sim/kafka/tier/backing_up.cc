@@ -6,6 +6,7 @@
 #include "client/admin/access_admin.h"
 #include "client/admin/cluster_admin.h"
 #include "client/admin/config_admin.h"
+#include "client/admin/queue_admin.h"
 #include "controller/controller.h"
 
 namespace taffrail::sim::sites {
@@ -150,10 +151,17 @@ Result<> BackingUp::work_off(const PartitionKey& key) {
     for (const TierQueueStart& queue : topic.origin->manifest->queues)
       if (queue.key == PartitionKey{topic.original, key.partition}) from = queue.start;
   const Branch& log = history_.log(key);
-  return insist("get every job", [&] {
+  return insist("get every job", [&]() -> Result<> {
     programs_.work(c_, topic.site, topic.name, 50, [&, limit = c_.in(10_s)] {
       return log.first_job(from) < log.end && c_.runtime.now() < limit;
     });
+    // An unclean election may lose a queue, which then needs `queue seek`.
+    SimCluster& cluster = sites_.cluster(topic.site);
+    if (const auto leader = cluster.leader_of(key);
+        leader && history_.branches(key).size() > 1 &&
+        cluster.node(*leader)->find_partition(key)->queues().table().find(kJobs) == nullptr)
+      TRY(client::QueueAdmin(c_.at(topic.site))
+              .set_offsets(c_.task, kJobs, {{{topic.name, key.partition}, log.start}}, soon()));
     return require(log.first_job(from) == log.end,
                    fmt::format("{}-{} at {} keeps offset {}", topic.name, key.partition,
                                name_of(topic.site), log.first_job(from).value));

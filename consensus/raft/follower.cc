@@ -140,6 +140,10 @@ void Raft::on_commit_notice(ReplicaId from, const CommitNotice& notice, Instant 
 
 void Raft::learn_commit(EntryId entry, Effects& out) {
   if (role_ != Role::kLeader && !doubt_ && log_.contains(entry)) advance_commit(entry.index, out);
+  // A former voter campaigns only until it knows that its removal is committed.
+  if (role_ == Role::kLeader || role_ == Role::kFollower || may_campaign()) return;
+  granted_.clear();
+  set_role(Role::kFollower, std::nullopt, out);
 }
 
 void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant now,

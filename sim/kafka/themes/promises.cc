@@ -17,6 +17,7 @@ void change_leaders_by_plan(Script& play) {
   s.brokers = 4;
   s.replicas = play.one_of({1U, 1U, 3U});
   s.stated["clients.acks_one"] = 1;
+  s.stated["end.power_cut"] = 0;
   s.stated["raft.election_timeout"] = (1_s).ns;
   s.stated["net.latency"] = (1_ms).ns;
   s.stated["net.latency_jitter"] = 0;

@@ -213,8 +213,9 @@ void Audit::watch_replicas() {
       const auto& file = replica->log().compacted();
       if (file &&
           (log.clean_points.empty() || log.clean_points.back().offset < file->state().next_offset))
-        log.clean_points.push_back({file->state().next_offset, watched_, now});
+        log.clean_points.push_back({file->state().next_offset, watched_[i], now});
     }
+    if (cluster_.serving(i)) watched_[i] = now;
   }
   if (clocks) {
     // A cluster that grows from one node may have no second witness yet.
@@ -224,7 +225,6 @@ void Audit::watch_replicas() {
     clocks->agreed_ms = sorted[cluster_.seed_count() > 1 && sorted.size() > 1 ? 1 : 0];
     evidence_.clocks.push_back(*clocks);
   }
-  watched_ = now;
 }
 
 std::vector<Standing> Audit::standings(uint32_t broker) const {

@@ -66,8 +66,8 @@ class Audit final : public Activity, public LossListener {
   std::map<std::string, uint64_t> counts_;
   Instant settled_ = Instant::never();
   std::map<protocol::ApiKey, int16_t> versions_;
-  Instant followed_;  ///< When follow_logs() last ran.
-  Instant watched_;
+  Instant followed_;                     ///< When follow_logs() last ran.
+  std::map<uint32_t, Instant> watched_;  ///< When each broker last showed all its replicas.
   std::map<uint32_t, int64_t>
       most_ahead_ms_;  ///< By broker: how far its wall clock has been ahead.
   Instant branched_ = Instant::never();

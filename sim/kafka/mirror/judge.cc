@@ -204,7 +204,9 @@ void MirrorJudge::check_fork(const PartitionKey& key, const MirrorState& before)
   const Branch& log = history_.log(key);
   Branch& source = history_.log({period.source_id, key.partition});
   source.is_given = source.is_given || promotion->second;
-  if (const Offset owed = promotion->second ? source.end : log.owed; log.end < owed)
+  // The source may have lost its end since the promotion began.
+  if (const Offset owed = promotion->second ? source.end : std::min(log.owed, source.end);
+      log.end < owed)
     history_.blame(history_.at(
         violated(kPlanned, "the copy is promoted at offset {}, but the source had reached {}",
                  log.end.value, owed.value),

@@ -18,6 +18,8 @@ void History::see_outcome(const std::string& value, bool is_committed) {
 void History::see_own(const PartitionKey& key, Offset offset, const Item& item) {
   const std::string& value = *item.record.value;
   const Place* old = place_of(value);
+  // A restarted broker may commit the first attempt before it learns of the deletion again.
+  if (old && old->key != key && !topics[key.topic].exists) return;
   if (!value.starts_with(name_of(topics[key.topic].site)) ||
       (old && (old->key == key || topics[old->key.topic].exists) && log(old->key).find(*old)))
     blame(at(violated(names.unwritten, "offset {} repeats {}, and the partition does not follow",

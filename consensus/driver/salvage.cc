@@ -108,6 +108,8 @@ Result<std::vector<Entry>> read_compacted_copies(Task& task, RaftGroupState& g,
     if (begin <= first && first < after) hole = begin;
   if (const Result<EntryMeta> before = g.log.read_meta(task, hole - 1))
     from = before->next_offset();
+  // A no-op at the end of the file has no offset of its own, and comes with the last batch.
+  from = std::max(from - 1, g.log.start_offset());
   for (std::vector<Entry> copies;;) {
     Result<IntactRun> run = call_for_intact_run(task, g.driver, other.node, g.key, from);
     // Versions before 0.5 have no such service.

@@ -25,6 +25,20 @@ bool calls_stray(SimCluster& cluster, uint32_t broker, const PartitionKey& key) 
   });
 }
 
+// Whether a transaction that has begun by this entry has no marker in the log.
+bool is_open_at(const AppliedLog& log, LogIndex at) {
+  std::set<ProducerId> open;
+  for (const auto& [index, entry] : log) {
+    if (entry.meta.kind != EntryKind::kBatch) continue;
+    const BatchView batch = BatchView::parse(entry.payload).value();
+    if (batch.is_control())
+      open.erase(batch.producer_id());
+    else if (batch.is_transactional() && index <= at)
+      open.insert(batch.producer_id());
+  }
+  return !open.empty();
+}
+
 Hole hole_in(const Note& note) {
   Hole hole{static_cast<GivenUp>(note.values.at(0).second)};
   for (const Subject& subject : note.subjects) {
@@ -146,8 +160,10 @@ void LossJudge::put_back(const PartitionKey& key, LogIndex from) {
   ++count_;
   if (key == kMetadataPartition) return drop_topics(from);
   if (listener != nullptr) listener->see_cut(key, from, group.prefix);
-  if (const auto log = applied_.find(key); log != applied_.end())
+  if (const auto log = applied_.find(key); log != applied_.end()) {
     log->second.erase(log->second.lower_bound(from), log->second.end());
+    group.has_unmarked |= is_open_at(log->second, group.prefix);
+  }
 }
 
 void LossJudge::note_topics(uint32_t broker, bool is_snapshot) {
@@ -237,6 +253,10 @@ bool LossJudge::has_missed(const PartitionKey& key, LogIndex index) const {
 
 bool LossJudge::has_gaps(const PartitionKey& key) const {
   return groups_.contains(key) && (groups_.at(key).front_lost || !groups_.at(key).holes.empty());
+}
+
+bool LossJudge::has_unmarked(const PartitionKey& key) const {
+  return groups_.contains(key) && groups_.at(key).has_unmarked;
 }
 
 bool LossJudge::has_lost(const PartitionKey& key) const {

@@ -72,6 +72,8 @@ class LossJudge {
   bool has_missed(const PartitionKey& key, LogIndex index) const;
   /// Whether holes or a lost snapshot keep a replica's state from being that of a full replay.
   bool has_gaps(const PartitionKey& key) const;
+  /// A compacted file may have kept the outcome of a transaction whose marker was cut off.
+  bool has_unmarked(const PartitionKey& key) const;
   /// Whether a loss was accepted in that log, or in a topic of that name.
   bool has_lost(const PartitionKey& key) const;
   bool has_lost(std::string_view topic) const;
@@ -93,6 +95,7 @@ class LossJudge {
     std::set<LogIndex> missed;
     std::set<LogIndex> holes;  ///< The part of `missed` that lay in segments.
     bool front_lost = false;
+    bool has_unmarked = false;
     bool has_lost = false;
     LogIndex prefix;  ///< The last entry that any replica has deleted or compacted.
   };

@@ -282,7 +282,8 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
   if (!file) return std::nullopt;
   const std::vector<Entry> entries = TRY(read_whole(task, file));
   for (const Entry& entry : entries) walked.push_back(entry.meta);
-  if (losses_.has_gaps(partition.key())) return std::nullopt;
+  if (losses_.has_gaps(partition.key()) || losses_.has_unmarked(partition.key()))
+    return std::nullopt;
   const AppliedLog& history = (*applied_)[partition.key()];
   const Offset start = partition.view().log_start;
   if (auto wrong = KeyedLog(history).check_file(entries, start, file->state().next_offset))

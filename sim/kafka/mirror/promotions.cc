@@ -248,11 +248,18 @@ Result<> Mirroring::rejoin() {
 }
 
 Result<> Mirroring::rescue(const admin::RejoinedTopic& topic) {
+  // The manual asks for `--from start` after a loss at the source that has not stopped the copy.
+  MirrorFrom from = topic.rescue_from;
+  const Topic* copy = history_.find(at_, topic.name);
+  for (int32_t p = 0; copy != nullptr && !copy->was_outside && p < copy->partitions; ++p)
+    if (history_.log({history_.find(standby(), topic.name)->id, p}).number >
+        history_.log({copy->id, p}).source_branch)
+      from = MirrorFrom::kStart;
   const MirrorSpec wanted{.name = "rescue-" + topic.name,
                           .source = name_of(standby()),
                           .topics = topic.name,
                           .prefix = kRescued,
-                          .from = topic.rescue_from,
+                          .from = from,
                           .has_own_retention = true};
   if (Topic* earlier = history_.find(at_, kRescued + topic.name)) TRY(remove(*earlier));
   TRY(insist("add a rescue",

@@ -1,6 +1,7 @@
 #include "node/balance/hand_over.h"
 
 #include <algorithm>
+#include <memory>
 
 #include "base/random.h"
 #include "partition/partition.h"
@@ -11,6 +12,7 @@ namespace {
 const NoteKind kNoteHandOver("node.hand_over");
 
 constexpr Duration kHandOverMax = 5_s;
+constexpr Duration kLastCommitMax = 15_s;
 constexpr Duration kHandOverPoll = 20_ms;
 constexpr Duration kLockDrainPoll = 100_ms;
 constexpr Duration kStayingAnswer = 500_ms;
@@ -80,6 +82,44 @@ std::vector<BrokerId> find_willing(Task& task, Runtime& runtime, PeerChannel& pe
     });
   asking.join(task);
   return willing;
+}
+
+// Whether the leader's entries up to `end` are uncommitted, and a majority still answers.
+bool can_still_commit(Runtime& runtime, const RaftGroup& group, LogIndex end) {
+  if (group.role() != Role::kLeader || !group.quarantine().empty() || group.raft().commit() >= end)
+    return false;
+  const Instant since = runtime.now() - group.raft().options().election_timeout_max;
+  const auto answering = std::ranges::count_if(group.members(), [&](const auto& member) {
+    return member.voter && (member.replica == group.raft().self() || member.last_contact >= since);
+  });
+  return static_cast<size_t>(answering) * 2 > group.configuration().voters.size();
+}
+
+// I-D10: followers may lag by more than a transfer lasts, and acks=1 was given for their backlog.
+void await_last_commits(Task& task, Runtime& runtime, const OnAnyShard& on_any_shard) {
+  // Each shard writes only its own element.
+  const auto ends =
+      std::make_shared<std::vector<std::map<PartitionKey, LogIndex>>>(runtime.shard_count());
+  const auto waits = [ends](BrokerShard& shard) {
+    std::map<PartitionKey, LogIndex>& own = ends->at(shard.runtime().shard().value);
+    bool any = false;
+    for (Partition* partition : shard.partitions()) {
+      RaftGroup* group = partition->group();
+      if (group == nullptr || group->role() != Role::kLeader) continue;
+      group->stand_by(true);
+      const LogIndex end =
+          own.try_emplace(partition->key(), group->log().last_index()).first->second;
+      any = can_still_commit(shard.runtime(), *group, end) || any;
+    }
+    return any;
+  };
+  for (const Instant limit = runtime.now() + kLastCommitMax; on_any_shard(waits);) {
+    if (runtime.now() >= limit)
+      return runtime.log().warn(
+          "node",
+          "stopping with uncommitted records; those that were sent with acks=1 may be lost");
+    if (!runtime.sleep_for(task, kHandOverPoll)) return;
+  }
 }
 
 bool leads_with_others(const Partition* partition) {
@@ -160,6 +200,7 @@ void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
     if (!runtime.sleep_until(task, std::min(end, runtime.now() + kHandOverPoll))) return;
     (void)on_any_shard(drain_locks);  // Deliveries must not resume.
   }
+  if (!others.empty()) await_last_commits(task, runtime, on_any_shard);
   if (any) (void)runtime.sleep_for(task, kSuccessorsKnown);
 }
 

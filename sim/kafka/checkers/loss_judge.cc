@@ -195,13 +195,18 @@ void LossJudge::note_topics(uint32_t broker, bool is_snapshot) {
   for (const auto& [id, topic] : image.topics())
     if (!topics_.contains(id)) topics_[id] = {topic.name, entry};
   for (auto& [id, topic] : topics_)
-    if (!topic.is_dropped) topic.is_deleted = image.find_topic(id) == nullptr;
+    if (!topic.is_dropped) {
+      topic.is_deleted = image.find_topic(id) == nullptr;
+      if (topic.is_deleted) topic.deleted = std::min(topic.deleted, entry);
+    }
 }
 
 void LossJudge::drop_topics(LogIndex from) {
   owes_pause_ = true;
   if (on_metadata_cut) on_metadata_cut(from - 1);
   topics_noted_ = std::min(topics_noted_, from - 1);
+  for (const auto& [id, topic] : topics_)
+    if (topic.is_deleted && topic.deleted >= from) revived_.insert(id);
   for (auto& [id, topic] : topics_)
     if (topic.created >= from && !std::exchange(topic.is_dropped, true) && listener != nullptr)
       listener->see_dropped(id);

@@ -83,6 +83,8 @@ class LossJudge {
   bool is_cluster_lost() const { return is_cluster_lost_; }
   /// Whether the metadata has lost the creation of a topic of this name.
   bool is_dropped(std::string_view topic) const;
+  /// Whether it has lost the deletion of this topic, whose logs may be gone all the same.
+  bool is_revived(const TopicId& topic) const { return revived_.contains(topic); }
 
   /// The first loss that was silent or needless. Call it between events.
   std::optional<Violation> look();
@@ -104,6 +106,7 @@ class LossJudge {
     LogIndex created;
     bool is_deleted = false;
     bool is_dropped = false;
+    LogIndex deleted{INT64_MAX};
   };
 
   // loss_survey.cc
@@ -122,6 +125,7 @@ class LossJudge {
   SimCluster& cluster_;
   AppliedLogs& applied_;
   std::vector<bool> damaged_;
+  std::set<TopicId> revived_;
   bool is_open_ = false;  ///< A fault has taken no care, or a broker was written off.
   std::set<uint32_t> written_off_;
   std::map<PartitionKey, Group> groups_;

@@ -397,6 +397,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
                       &group->raft(), nullptr, nullptr, false,
                       losses_.is_ordered() || losses_.is_beyond_promise(key)});
   }
+  if (losses_.is_revived(key.topic)) return;
   Group& group = groups_[key];
   group.checker.set_time(cluster_.world().now());
   if (auto& [since, steps] = group.idle_steps;

@@ -193,7 +193,8 @@ Verdict TransactionRules::check_step(const std::string& id, const TxnSteps& of, 
   const Duration timeout = Duration::from_ms(first.state->timeout_ms);
   const Duration spread = evidence_.clock_spread(step.by);
   const Duration age = Duration::from_ms(step.state->updated_ms - first.state->updated_ms);
-  if (status == Status::kPrepareAbort && age + spread < at_least(timeout) &&
+  const bool knows_start = began == 0 || !of.steps[began - 1].is_lost;
+  if (status == Status::kPrepareAbort && knows_start && age + spread < at_least(timeout) &&
       evidence_.is_prompt(first.after, step.by) &&
       !is_ended_by_request(id, step, producer, false) && !is_initialised(id, step, before))
     return wrong(Rule::kTooEarly, fmt::format("nobody asked for it, and only {} of {} ms are over",

@@ -155,8 +155,9 @@ void MirrorJudge::see_expiry(const PartitionKey& key, const std::vector<Offset>&
 void MirrorJudge::check_prefix(const PartitionKey& key, Offset end) {
   const Branch& source = history_.branches(source_of(key))[history_.log(key).source_branch];
   const Branch& log = history_.log(key);
-  // Compaction may have removed both records.
+  // The own record may be deleted, or compaction may have removed both.
   const auto is_gone = [&](Offset at) {
+    if (at < log.start) return true;
     return history_.topics[key.topic].was_compacted && log.is_obsolete(at, /*is_strict=*/true) &&
            source.is_obsolete(at, /*is_strict=*/true);
   };

@@ -275,7 +275,11 @@ const LogView::Membership* GroupChecker::membership_at(LogIndex index) const {
 }
 
 void GroupChecker::forget(const ReplicaId& replica) {
-  seen_.erase(replica);
+  // A leader may still count what the replica had acknowledged before.
+  Seen& seen = seen_[replica];
+  const EntryId claim = seen.claim;
+  seen = {};
+  seen.claim = claim;
   std::erase_if(votes_, [&](const auto& cast) { return cast.first.first == replica; });
 }
 

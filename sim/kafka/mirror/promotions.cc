@@ -39,6 +39,10 @@ Result<> Mirroring::mend(Site site, const std::string& mirror, bool ends_stops) 
     if (stop == kNone ? !judge_.may_wait(partition.key)
                       : partition.state.serial < topic.mirror.serial)
       continue;
+    // A first copy that is slower than the source's tombstones would stop again.
+    if (MirrorSpec faster = seen.mirrors.at(0).record.spec;
+        stop == kMissedTombstones && std::exchange(faster.rate_bytes, 0) > 0)
+      TRY(admin::add_mirror(c_.task, c_.at(site), faster, c_.in(timeout())));
     // No gap may be accepted after a loss at the source.
     if ((stop == kMissedTombstones || stop == kMissedRecords) && partition.open.empty() &&
         history_.log({topic.mirror.source_id, partition.key.partition}).number == 0)

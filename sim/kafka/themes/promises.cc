@@ -21,7 +21,9 @@ void change_leaders_by_plan(Script& play) {
   s.stated["raft.election_timeout"] = (1_s).ns;
   s.stated["net.latency"] = (1_ms).ns;
   s.stated["net.latency_jitter"] = 0;
-  s.stated["net.window_bytes"] = 1_MiB;  // A leader behind a congested link is cut off.
+  // A leader behind a congested link is cut off.
+  s.stated["net.window_bytes"] = 1_MiB;
+  s.stated["net.bytes_per_second"] = 1'000'000'000;
   s.stated["disk.sync"] = (200_us).ns;
   s.stated["disk.sync_jitter"] = 0;
   s.stated["topic.write_caching"] = 0;

@@ -98,7 +98,7 @@ Result<> Bookkeeper::commit_offset(Client& c, client::CoordinatorLink& group) {
   request.group_id = kName;
   request.topics.emplace_back().name = kBooksTopic;
   request.topics[0].partitions.emplace_back().committed_offset = Offset(number);
-  request.topics[0].partitions[0].committed_metadata = text_of(number);
+  request.topics[0].partitions[0].committed_metadata = std::to_string(number);
   const auto answer = TRY(group.ask(c.task, request, c.in(2_s), 7));
   const protocol::ErrorCode code = answer.topics.at(0).partitions.at(0).error_code;
   if (group.moved(code) || code != protocol::ErrorCode::kNone)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "base/random.h"
 #include "partition/partition.h"
@@ -84,42 +85,35 @@ std::vector<BrokerId> find_willing(Task& task, Runtime& runtime, PeerChannel& pe
   return willing;
 }
 
-// Whether the leader's entries up to `end` are uncommitted, and a majority still answers.
-bool can_still_commit(Runtime& runtime, const RaftGroup& group, LogIndex end) {
-  if (group.role() != Role::kLeader || !group.quarantine().empty() || group.raft().commit() >= end)
-    return false;
-  const Instant since = runtime.now() - group.raft().options().election_timeout_max;
-  const auto answering = std::ranges::count_if(group.members(), [&](const auto& member) {
-    return member.voter && (member.replica == group.raft().self() || member.last_contact >= since);
-  });
-  return static_cast<size_t>(answering) * 2 > group.configuration().voters.size();
-}
-
 // I-D10: followers may lag by more than a transfer lasts, and acks=1 was given for their backlog.
-void await_last_commits(Task& task, Runtime& runtime, const OnAnyShard& on_any_shard) {
+// The result tells whether a leader of the shard is still committing what it had at the first call.
+std::function<bool(BrokerShard&)> watch_backlogs(Runtime& runtime) {
+  struct Backlog {
+    LogIndex end;
+    LogIndex commit;
+    Instant advanced;
+  };
   // Each shard writes only its own element.
-  const auto ends =
-      std::make_shared<std::vector<std::map<PartitionKey, LogIndex>>>(runtime.shard_count());
-  const auto waits = [ends](BrokerShard& shard) {
-    std::map<PartitionKey, LogIndex>& own = ends->at(shard.runtime().shard().value);
-    bool any = false;
+  const auto all =
+      std::make_shared<std::vector<std::map<PartitionKey, Backlog>>>(runtime.shard_count());
+  return [all](BrokerShard& shard) {
+    std::map<PartitionKey, Backlog>& own = all->at(shard.runtime().shard().value);
+    const Instant now = shard.runtime().now();
+    bool shrinks = false;
     for (Partition* partition : shard.partitions()) {
       RaftGroup* group = partition->group();
       if (group == nullptr || group->role() != Role::kLeader) continue;
       group->stand_by(true);
-      const LogIndex end =
-          own.try_emplace(partition->key(), group->log().last_index()).first->second;
-      any = can_still_commit(shard.runtime(), *group, end) || any;
+      const LogIndex commit = group->raft().commit();
+      Backlog& backlog =
+          own.try_emplace(partition->key(), Backlog{group->log().last_index(), commit, now})
+              .first->second;
+      if (std::exchange(backlog.commit, commit) < commit) backlog.advanced = now;
+      shrinks |= commit < backlog.end &&
+                 now < backlog.advanced + group->raft().options().election_timeout_max;
     }
-    return any;
+    return shrinks;
   };
-  for (const Instant limit = runtime.now() + kLastCommitMax; on_any_shard(waits);) {
-    if (runtime.now() >= limit)
-      return runtime.log().warn(
-          "node",
-          "stopping with uncommitted records; those that were sent with acks=1 may be lost");
-    if (!runtime.sleep_for(task, kHandOverPoll)) return;
-  }
 }
 
 bool leads_with_others(const Partition* partition) {
@@ -195,12 +189,21 @@ void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
     if (!runtime.sleep_until(task, std::min(limit, runtime.now() + kLockDrainPoll))) return;
   }
   const Instant end = runtime.now() + (kHandOverMax - kSuccessorsKnown);
+  const auto has_backlog = watch_backlogs(runtime);
   for (staying = others; runtime.now() < end && pass_on(staying, Urgency::kForced, end);) {
     any = true;
+    (void)on_any_shard(has_backlog);
     if (!runtime.sleep_until(task, std::min(end, runtime.now() + kHandOverPoll))) return;
     (void)on_any_shard(drain_locks);  // Deliveries must not resume.
   }
-  if (!others.empty()) await_last_commits(task, runtime, on_any_shard);
+  for (const Instant limit = runtime.now() + kLastCommitMax;
+       !others.empty() && on_any_shard(has_backlog);) {
+    if (runtime.now() >= limit) {
+      runtime.log().warn("node", "followers still lag, so records that had acks=1 may be lost");
+      break;
+    }
+    if (!runtime.sleep_for(task, kHandOverPoll)) return;
+  }
   if (any) (void)runtime.sleep_for(task, kSuccessorsKnown);
 }
 

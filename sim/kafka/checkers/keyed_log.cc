@@ -62,7 +62,8 @@ Result<std::vector<Entry>> read_for_replay(Task& task, Log& log, LogIndex last) 
   return all;
 }
 
-KeyedLog::KeyedLog(const AppliedLog& applied) {
+KeyedLog::KeyedLog(const AppliedLog& applied, Offset forgotten_below)
+    : forget_below_(forgotten_below) {
   std::map<ProducerId, std::vector<Item*>> open;
   std::map<ProducerId, LogIndex> last_batch;
   bool follows = false;

@@ -28,7 +28,8 @@ Result<std::vector<Entry>> read_for_replay(Task& task, Log& log, LogIndex last);
 
 class KeyedLog {
  public:
-  explicit KeyedLog(const AppliedLog& applied);
+  /// Lost entries had let the tombstones below `forgotten_below` go.
+  explicit KeyedLog(const AppliedLog& applied, Offset forgotten_below = {});
 
   /// I-S4, I-S17: a compacted file holds exactly the newest committed record of each key in
   /// [`start`, `clean_point`), less the tombstones and markers that an entry lets go.

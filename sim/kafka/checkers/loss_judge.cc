@@ -8,6 +8,7 @@
 #include "controller/controller.h"
 #include "controller/image/rewinds.h"
 #include "node/shard/shard.h"
+#include "partition/command.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"
@@ -37,6 +38,12 @@ bool is_open_at(const AppliedLog& log, LogIndex at) {
       open.insert(batch.producer_id());
   }
   return !open.empty();
+}
+
+Offset forgets_below(const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kCommand) return {};
+  const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
+  return command && command->kind == PartitionCommand::Kind::kForget ? command->start : Offset();
 }
 
 Hole hole_in(const Note& note) {
@@ -161,6 +168,8 @@ void LossJudge::put_back(const PartitionKey& key, LogIndex from) {
   if (key == kMetadataPartition) return drop_topics(from);
   if (listener != nullptr) listener->see_cut(key, from, group.prefix);
   if (const auto log = applied_.find(key); log != applied_.end()) {
+    for (auto lost = log->second.lower_bound(from); lost != log->second.end(); ++lost)
+      group.forgotten_below = std::max(group.forgotten_below, forgets_below(lost->second));
     log->second.erase(log->second.lower_bound(from), log->second.end());
     group.has_unmarked |= is_open_at(log->second, group.prefix);
   }
@@ -258,6 +267,10 @@ bool LossJudge::has_missed(const PartitionKey& key, LogIndex index) const {
 
 bool LossJudge::has_gaps(const PartitionKey& key) const {
   return groups_.contains(key) && (groups_.at(key).front_lost || !groups_.at(key).holes.empty());
+}
+
+Offset LossJudge::forgotten_below(const PartitionKey& key) const {
+  return groups_.contains(key) ? groups_.at(key).forgotten_below : Offset();
 }
 
 bool LossJudge::has_unmarked(const PartitionKey& key) const {

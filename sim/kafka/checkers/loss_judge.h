@@ -74,6 +74,8 @@ class LossJudge {
   bool has_gaps(const PartitionKey& key) const;
   /// A compacted file may have kept the outcome of a transaction whose marker was cut off.
   bool has_unmarked(const PartitionKey& key) const;
+  /// Entries that were cut off had let the tombstones below this offset go.
+  Offset forgotten_below(const PartitionKey& key) const;
   /// Whether a loss was accepted in that log, or in a topic of that name.
   bool has_lost(const PartitionKey& key) const;
   bool has_lost(std::string_view topic) const;
@@ -98,6 +100,7 @@ class LossJudge {
     std::set<LogIndex> holes;  ///< The part of `missed` that lay in segments.
     bool front_lost = false;
     bool has_unmarked = false;
+    Offset forgotten_below;
     bool has_lost = false;
     LogIndex prefix;  ///< The last entry that any replica has deleted or compacted.
   };

@@ -286,8 +286,8 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
     return std::nullopt;
   const AppliedLog& history = (*applied_)[partition.key()];
   const Offset start = partition.view().log_start;
-  if (auto wrong = KeyedLog(history).check_file(entries, start, file->state().next_offset))
-    return wrong;
+  const KeyedLog keyed(history, losses_.forgotten_below(partition.key()));
+  if (auto wrong = keyed.check_file(entries, start, file->state().next_offset)) return wrong;
   // It neither leads nor serves until another replica has sent the table.
   if (partition.awaits_producer_table() || !has_exact_state(losses_, partition, history))
     return std::nullopt;

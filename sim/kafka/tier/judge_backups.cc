@@ -17,8 +17,13 @@ void BucketJudge::see_topic(Topic& topic, const TopicMirror& /*before*/,
   if (topic.origin != nullptr || item == image.archive_items().end()) return;
   const RestoreRecord restore = decode_tier<RestoreRecord>(as_bytes(item->second)).value();
   topic.origin = &backups.at(restore.backup);
-  for (const TierTopic& old : topic.origin->manifest->topics)
-    if (restore.prefix + old.name == topic.name) topic.original = old.id;
+  for (const TierTopic& old : topic.origin->manifest->topics) {
+    if (restore.prefix + old.name != topic.name) continue;
+    topic.original = old.id;
+    // Only a topic that returns with its records has its retention paused.
+    auto& retention = history_.deletions.retention;
+    if (!old.is_uploaded) retention[topic.name] = retention[old.name];
+  }
   for (const TierPartition& entry : topic.origin->manifest->partitions)
     if (entry.key.topic == topic.original)
       history_.deletions.trims[{topic.site, {topic.name, entry.key.partition}}] = entry.start;

@@ -129,6 +129,11 @@ std::optional<LogIndex> LossJudge::first_needless(const PartitionKey& key, const
   const Committed group = committed().at(key);
   const AppliedLog& applied = applied_[key];
   const LogIndex end = std::ranges::all_of(applied, is_plain_entry) ? gap.end : gap.end - 1;
+  // A no-op before lost records would save nothing.
+  LogIndex first = gap.first;
+  while (gap.base < gap.next && applied.contains(first) &&
+         applied.at(first).meta.kind == EntryKind::kNoop)
+    ++first;
   for (const uint32_t broker : eligible(*group.members)) {
     const StoredLog copy = read_stored_logs(cluster_.world(), cluster_.broker(broker))[key];
     const auto has = [&](LogIndex index) { return copy.has(index, group.log->term_at(index)); };
@@ -137,11 +142,11 @@ std::optional<LogIndex> LossJudge::first_needless(const PartitionKey& key, const
     };
     LogIndex reached = gap.first;
     while (reached <= gap.end && (has(reached) || !copy.ends_without(reached))) ++reached;
-    for (LogIndex index = gap.first; reached > gap.end && index < gap.end; ++index)
+    for (LogIndex index = first; reached > gap.end && index < gap.end; ++index)
       if (counts(index)) return index;
     LogIndex intact = gap.first;
     while (intact < end && counts(intact)) ++intact;
-    if (begins_harmlessly(applied, gap.first, intact)) return gap.first;
+    if (begins_harmlessly(applied, first, intact)) return first;
   }
   return std::nullopt;
 }

@@ -259,7 +259,9 @@ std::optional<Violation> WhiteBox::check_claims(Group& group, const PartitionKey
 // I-R1: a vote is durable before it leaves. I-R9: so is what is acknowledged.
 std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& key,
                                               const RaftSent& sent) {
-  if (const auto violation = group.checker.on_sent(sent.from, sent.to, sent.message, views_))
+  if (const auto violation = group.checker.on_sent(sent.from, sent.to, sent.message, views_);
+      violation &&
+      !(std::holds_alternative<AppendReply>(sent.message) && differs_by_stand_in(group, key)))
     return violation;
   const auto broker = static_cast<uint32_t>(sent.from.node.value) - 1;
   taffrail::Node* node = broker < cluster_.broker_count() ? cluster_.node(broker) : nullptr;
@@ -381,6 +383,20 @@ void WhiteBox::Group::omit_departed(std::vector<ReplicaView>& views) {
   std::erase_if(views, [&](const ReplicaView& view) { return departed.contains(view.id); });
 }
 
+// Only the replacement of a lost entry may have another term.
+bool WhiteBox::differs_by_stand_in(const Group& group, const PartitionKey& key) const {
+  const auto differs_from = [&](const LogView& log) {
+    return std::ranges::any_of(views_, [&](const ReplicaView& view) {
+      const auto apart = first_difference(view.raft->log(), log);
+      return apart && *apart <= view.raft->commit() && losses_.has_missed(key, *apart);
+    });
+  };
+  return losses_.has_gaps(key) && (differs_from(group.checker.committed_log()) ||
+                                   std::ranges::any_of(views_, [&](const ReplicaView& view) {
+                                     return differs_from(view.raft->log());
+                                   }));
+}
+
 void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   if (seen_) return;
   if (sent != nullptr && std::holds_alternative<AppendRequest>(sent->message))
@@ -427,18 +443,8 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     return;
   }
   group.omit_departed(views_);
-  // Only the replacement of a lost entry may have another term. The checks of Raft begin anew
-  // until the replicas agree on it.
-  const auto differs_from = [&](const LogView& log) {
-    return std::ranges::any_of(views_, [&](const ReplicaView& view) {
-      const auto apart = first_difference(view.raft->log(), log);
-      return apart && *apart <= view.raft->commit() && losses_.has_missed(key, *apart);
-    });
-  };
-  if (losses_.has_gaps(key) && (differs_from(group.checker.committed_log()) ||
-                                std::ranges::any_of(views_, [&](const ReplicaView& view) {
-                                  return differs_from(view.raft->log());
-                                }))) {
+  // The checks of Raft begin anew until the replicas agree on the replacement.
+  if (differs_by_stand_in(group, key)) {
     group.restart_checks(/*cut=*/std::nullopt);
     return;
   }

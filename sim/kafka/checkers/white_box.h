@@ -125,6 +125,7 @@ class WhiteBox {
                                                    std::vector<EntryMeta>& walked);
   void blame(Violation violation, const PartitionKey& key);
   void note_leaders(Group& group, const PartitionKey& key);
+  bool differs_by_stand_in(const Group& group, const PartitionKey& key) const;
   void check_elections(Group& group, const PartitionKey& key);
   std::optional<Violation> check_claims(Group& group, const PartitionKey& key);
   std::optional<Violation> check_placed(Group& group, const PartitionKey& key,

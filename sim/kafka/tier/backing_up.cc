@@ -8,6 +8,7 @@
 #include "client/admin/config_admin.h"
 #include "client/admin/queue_admin.h"
 #include "controller/controller.h"
+#include "partition/queues/queues.h"
 
 namespace taffrail::sim::sites {
 

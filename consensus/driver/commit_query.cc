@@ -34,7 +34,7 @@ void ask_for_commit(Task& task, DriverState& driver, const PartitionKey& key) {
     const EntryId committed{LogIndex(in.i64()), Term(in.i64())};
     if (!in.done() || committed.index <= g->raft.commit()) continue;
     Effects effects;
-    g->raft.learn_commit(committed, effects);
+    g->raft.learn_commit(committed, driver.runtime.now(), effects);
     if (effects.empty()) continue;
     driver.runtime.note(kNoteAskCommit, [&](Note& note) {
       note.says("learns from n{} that {} of {} is committed", member.node.value,

@@ -138,12 +138,11 @@ void Raft::on_commit_notice(ReplicaId from, const CommitNotice& notice, Instant 
   if (log_.contains(notice.commit)) advance_commit(notice.commit.index, out);
 }
 
-void Raft::learn_commit(EntryId entry, Effects& out) {
+void Raft::learn_commit(EntryId entry, Instant now, Effects& out) {
   if (role_ != Role::kLeader && !doubt_ && log_.contains(entry)) advance_commit(entry.index, out);
   // A former voter campaigns only until it knows that its removal is committed.
   if (role_ == Role::kLeader || role_ == Role::kFollower || may_campaign()) return;
-  granted_.clear();
-  set_role(Role::kFollower, std::nullopt, out);
+  become_follower(term_, std::nullopt, now, out);
 }
 
 void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant now,

@@ -155,7 +155,7 @@ class Raft {
   void set_reluctant(bool reluctant) { reluctant_ = reluctant; }
   /// Another member has committed `entry`. A follower that holds it holds the same log up to there
   /// (I-R3), so it needs no leader to commit as much.
-  void learn_commit(EntryId entry, Effects& out);
+  void learn_commit(EntryId entry, Instant now, Effects& out);
 
   // Inputs: the operator.
 

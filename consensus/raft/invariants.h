@@ -35,8 +35,6 @@ struct ReplicaView {
 /// because the checker does not know the group's.
 class GroupChecker {
  public:
-  /// Leaders had committed the entries up to `index` before this checker began.
-  void set_committed_earlier(LogIndex index) { committed_earlier_ = index; }
   /// A new checker that knows only the committed entries before `cut`, because the rest are lost.
   GroupChecker before(LogIndex cut) const;
   /// The time of the calls that follow. It only dates the facts of violations.

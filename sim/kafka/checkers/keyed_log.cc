@@ -62,8 +62,17 @@ Result<std::vector<Entry>> read_for_replay(Task& task, Log& log, LogIndex last) 
   return all;
 }
 
-KeyedLog::KeyedLog(const AppliedLog& applied, Offset forgotten_below)
-    : forget_below_(forgotten_below) {
+KeyedLog::KeyedLog(const AppliedLog& applied, std::span<const Entry> cut_off) {
+  std::multimap<ProducerId, Offset> lost_markers;
+  for (const Entry& entry : cut_off) {
+    if (entry.meta.kind == EntryKind::kCommand)
+      if (const auto command = PartitionCommand::decode(entry.payload);
+          command && command->kind == PartitionCommand::Kind::kForget)
+        forget_below_ = std::max(forget_below_, command->start);
+    if (entry.meta.kind != EntryKind::kBatch) continue;
+    if (const auto marker = read_end_marker(BatchView::parse(entry.payload).value()))
+      lost_markers.emplace(marker->producer, entry.meta.base_offset);
+  }
   std::map<ProducerId, std::vector<Item*>> open;
   std::map<ProducerId, LogIndex> last_batch;
   bool follows = false;
@@ -91,6 +100,8 @@ KeyedLog::KeyedLog(const AppliedLog& applied, Offset forgotten_below)
         }
       } else if (batch.is_transactional()) {
         item.fate = Fate::kOpen;
+        for (auto [lost, end] = lost_markers.equal_range(batch.producer_id()); lost != end; ++lost)
+          if (offset < lost->second) undecided_.insert(item.record.key);
         open[batch.producer_id()].push_back(&item);
         last_batch[batch.producer_id()] = index;
       }
@@ -104,6 +115,7 @@ KeyedLog::KeyedLog(const AppliedLog& applied, Offset forgotten_below)
 
 bool KeyedLog::must_stay(Offset offset, const Item& item, Offset end) const {
   if (item.fate == Fate::kAborted || item.replaced_at < end) return false;
+  if (undecided_.contains(item.record.key)) return false;
   const bool forgettable = item.fate == Fate::kMarker || (item.record.key && !item.record.value);
   return !forgettable || offset >= forget_below_;
 }
@@ -175,7 +187,7 @@ std::optional<Violation> KeyedLog::check_file(std::span<const Entry> file, Offse
                     reached.value, clean_point.value)
         .about(record_at(clean_point.value - 1));
   for (const auto& [offset, record] : held) {
-    if (offset < start) continue;
+    if (offset < start || undecided_.contains(record.key)) continue;
     if (auto wrong = check_given(offset, record)) return wrong;
     // A pass keeps a batch that is too large to decompress, and then also its tombstone.
     const bool is_kept_whole = record.value && record.value->size() > 32_MiB &&

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -28,8 +29,8 @@ Result<std::vector<Entry>> read_for_replay(Task& task, Log& log, LogIndex last);
 
 class KeyedLog {
  public:
-  /// Lost entries had let the tombstones below `forgotten_below` go.
-  explicit KeyedLog(const AppliedLog& applied, Offset forgotten_below = {});
+  /// The entries `cut_off` were applied and then lost. A compacted file may show their effects.
+  explicit KeyedLog(const AppliedLog& applied, std::span<const Entry> cut_off = {});
 
   /// I-S4, I-S17: a compacted file holds exactly the newest committed record of each key in
   /// [`start`, `clean_point`), less the tombstones and markers that an entry lets go.
@@ -65,6 +66,8 @@ class KeyedLog {
 
   std::map<Offset, Item> items_;
   Offset forget_below_;
+  /// The keys in transactions whose marker was cut off, so that they may have two outcomes.
+  std::set<std::optional<std::string>> undecided_;
 };
 
 }  // namespace taffrail::sim

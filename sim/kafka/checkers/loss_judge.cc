@@ -8,7 +8,6 @@
 #include "controller/controller.h"
 #include "controller/image/rewinds.h"
 #include "node/shard/shard.h"
-#include "partition/command.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"
@@ -24,26 +23,6 @@ bool calls_stray(SimCluster& cluster, uint32_t broker, const PartitionKey& key) 
   return std::ranges::any_of(cluster.node(broker)->shards(), [&](BrokerShard* shard) {
     return std::ranges::count(shard->trash().strays(), key) > 0;
   });
-}
-
-// Whether a transaction that has begun by this entry has no marker in the log.
-bool is_open_at(const AppliedLog& log, LogIndex at) {
-  std::set<ProducerId> open;
-  for (const auto& [index, entry] : log) {
-    if (entry.meta.kind != EntryKind::kBatch) continue;
-    const BatchView batch = BatchView::parse(entry.payload).value();
-    if (batch.is_control())
-      open.erase(batch.producer_id());
-    else if (batch.is_transactional() && index <= at)
-      open.insert(batch.producer_id());
-  }
-  return !open.empty();
-}
-
-Offset forgets_below(const Entry& entry) {
-  if (entry.meta.kind != EntryKind::kCommand) return {};
-  const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
-  return command && command->kind == PartitionCommand::Kind::kForget ? command->start : Offset();
 }
 
 Hole hole_in(const Note& note) {
@@ -169,9 +148,8 @@ void LossJudge::put_back(const PartitionKey& key, LogIndex from) {
   if (listener != nullptr) listener->see_cut(key, from, group.prefix);
   if (const auto log = applied_.find(key); log != applied_.end()) {
     for (auto lost = log->second.lower_bound(from); lost != log->second.end(); ++lost)
-      group.forgotten_below = std::max(group.forgotten_below, forgets_below(lost->second));
+      group.cut_off.push_back(lost->second);
     log->second.erase(log->second.lower_bound(from), log->second.end());
-    group.has_unmarked |= is_open_at(log->second, group.prefix);
   }
 }
 
@@ -214,11 +192,11 @@ void LossJudge::drop_topics(LogIndex from) {
   owes_pause_ = true;
   if (on_metadata_cut) on_metadata_cut(from - 1);
   topics_noted_ = std::min(topics_noted_, from - 1);
-  for (const auto& [id, topic] : topics_)
-    if (topic.is_deleted && topic.deleted >= from) revived_.insert(id);
-  for (auto& [id, topic] : topics_)
+  for (auto& [id, topic] : topics_) {
+    topic.is_revived |= topic.is_deleted && topic.deleted >= from;
     if (topic.created >= from && !std::exchange(topic.is_dropped, true) && listener != nullptr)
       listener->see_dropped(id);
+  }
   for (uint32_t broker = 0; broker < cluster_.broker_count(); ++broker)
     for (const auto& [key, log] : read_stored_logs(cluster_.world(), cluster_.broker(broker)))
       if (const auto topic = topics_.find(key.topic); topic != topics_.end() &&
@@ -269,12 +247,9 @@ bool LossJudge::has_gaps(const PartitionKey& key) const {
   return groups_.contains(key) && (groups_.at(key).front_lost || !groups_.at(key).holes.empty());
 }
 
-Offset LossJudge::forgotten_below(const PartitionKey& key) const {
-  return groups_.contains(key) ? groups_.at(key).forgotten_below : Offset();
-}
-
-bool LossJudge::has_unmarked(const PartitionKey& key) const {
-  return groups_.contains(key) && groups_.at(key).has_unmarked;
+std::span<const Entry> LossJudge::cut_off(const PartitionKey& key) const {
+  if (!groups_.contains(key)) return {};
+  return groups_.at(key).cut_off;
 }
 
 bool LossJudge::has_lost(const PartitionKey& key) const {

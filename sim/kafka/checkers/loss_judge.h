@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -72,10 +73,8 @@ class LossJudge {
   bool has_missed(const PartitionKey& key, LogIndex index) const;
   /// Whether holes or a lost snapshot keep a replica's state from being that of a full replay.
   bool has_gaps(const PartitionKey& key) const;
-  /// A compacted file may have kept the outcome of a transaction whose marker was cut off.
-  bool has_unmarked(const PartitionKey& key) const;
-  /// Entries that were cut off had let the tombstones below this offset go.
-  Offset forgotten_below(const PartitionKey& key) const;
+  /// The applied entries that cuts have removed. What they have done to files stays done.
+  std::span<const Entry> cut_off(const PartitionKey& key) const;
   /// Whether a loss was accepted in that log, or in a topic of that name.
   bool has_lost(const PartitionKey& key) const;
   bool has_lost(std::string_view topic) const;
@@ -86,7 +85,9 @@ class LossJudge {
   /// Whether the metadata has lost the creation of a topic of this name.
   bool is_dropped(std::string_view topic) const;
   /// Whether it has lost the deletion of this topic, whose logs may be gone all the same.
-  bool is_revived(const TopicId& topic) const { return revived_.contains(topic); }
+  bool is_revived(const TopicId& topic) const {
+    return topics_.contains(topic) && topics_.at(topic).is_revived;
+  }
 
   /// The first loss that was silent or needless. Call it between events.
   std::optional<Violation> look();
@@ -99,8 +100,7 @@ class LossJudge {
     std::set<LogIndex> missed;
     std::set<LogIndex> holes;  ///< The part of `missed` that lay in segments.
     bool front_lost = false;
-    bool has_unmarked = false;
-    Offset forgotten_below;
+    std::vector<Entry> cut_off;
     bool has_lost = false;
     LogIndex prefix;  ///< The last entry that any replica has deleted or compacted.
   };
@@ -109,6 +109,7 @@ class LossJudge {
     LogIndex created;
     bool is_deleted = false;
     bool is_dropped = false;
+    bool is_revived = false;
     LogIndex deleted{INT64_MAX};
   };
 
@@ -128,7 +129,6 @@ class LossJudge {
   SimCluster& cluster_;
   AppliedLogs& applied_;
   std::vector<bool> damaged_;
-  std::set<TopicId> revived_;
   bool is_open_ = false;  ///< A fault has taken no care, or a broker was written off.
   std::set<uint32_t> written_off_;
   std::map<PartitionKey, Group> groups_;

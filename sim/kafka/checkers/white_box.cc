@@ -338,9 +338,9 @@ void WhiteBox::attach(Partition* partition) {
 }
 
 void WhiteBox::Group::restart_checks(std::optional<LogIndex> cut) {
-  checker = GroupChecker();
+  // A second loss may follow before any replica shows the remaining entries as committed again.
+  checker = cut ? checker.before(*cut) : GroupChecker();
   if (!cut) return;
-  checker.set_committed_earlier(*cut - 1);
   std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
 }
 
@@ -490,10 +490,7 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
     if (losses_.give_up(key, from)) {
-      // A second loss may follow before any replica shows these entries as committed again.
-      GroupChecker kept = group.checker.before(from);
       group.restart_checks(from);
-      group.checker = std::move(kept);
       group.note_departed(raft.assignment());
     }
     // A sole voter's start may have made holes, which this leader is about to fill with stand-ins.

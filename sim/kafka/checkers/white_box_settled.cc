@@ -282,11 +282,10 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
   if (!file) return std::nullopt;
   const std::vector<Entry> entries = TRY(read_whole(task, file));
   for (const Entry& entry : entries) walked.push_back(entry.meta);
-  if (losses_.has_gaps(partition.key()) || losses_.has_unmarked(partition.key()))
-    return std::nullopt;
+  if (losses_.has_gaps(partition.key())) return std::nullopt;
   const AppliedLog& history = (*applied_)[partition.key()];
   const Offset start = partition.view().log_start;
-  const KeyedLog keyed(history, losses_.forgotten_below(partition.key()));
+  const KeyedLog keyed(history, losses_.cut_off(partition.key()));
   if (auto wrong = keyed.check_file(entries, start, file->state().next_offset)) return wrong;
   // It neither leads nor serves until another replica has sent the table.
   if (partition.awaits_producer_table() || !has_exact_state(losses_, partition, history))

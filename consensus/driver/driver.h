@@ -194,7 +194,7 @@ class RaftGroup {
   /// Leader only: transfers leadership to the most up-to-date voter whose node is `fit` and that
   /// was heard within an election timeout. Avoids the last failed target if there is another.
   /// Returns the target; nothing if there is none or the last attempt was recent: a transfer blocks
-  /// appends, so they need time between attempts.
+  /// appends, so they need time between attempts, unless this replica stands by.
   /// Among the voters that hold all committed entries, it prefers the one with the lowest `load`.
   /// While the owner is not ready, it only returns the target; call it again.
   std::optional<ReplicaId> hand_over(const std::function<bool(BrokerId)>& fit,

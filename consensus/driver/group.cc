@@ -272,7 +272,7 @@ std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)
   RaftGroupState& g = *state_;
   const Instant now = g.driver.runtime.now();
   const Duration timeout = g.raft.options().election_timeout_max;
-  if (g.raft.transferring_to() || now < g.ask_next) return std::nullopt;
+  if (g.raft.transferring_to() || (now < g.ask_next && !g.raft.stands_by())) return std::nullopt;
   const auto rank = [&](const MemberView& member) {
     const bool is_current = load && member.match >= g.raft.commit();
     return std::tuple(member.replica != g.asked_to_lead, is_current,

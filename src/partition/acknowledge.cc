@@ -134,6 +134,13 @@ std::optional<Fault> Partition::wait_acknowledged(Task& task, const Appended& ap
   return state_->acknowledger.wait(task, appended, acks, deadline);
 }
 
+bool Partition::has_backlog() const {
+  const State& s = *state_;
+  return s.role == Role::kLeader && s.group->quarantine().empty() &&
+         s.group->commit() < s.acknowledger.last_alone() &&
+         s.group->configuration().all_voters() != std::vector{s.group->raft().self()};
+}
+
 std::optional<Fault> Acknowledger::wait(Task& task, const Appended& appended, Acks acks,
                                         Instant deadline) {
   CHECK(p_.uses > 0, "a partition outlives the requests that wait for it");
@@ -164,6 +171,7 @@ std::optional<Fault> Acknowledger::wait_for_copies(Task& task, const Appended& a
   if (appended.entry.index > gate.reached() &&
       (p_.role != Role::kLeader || p_.term != appended.decided_in))
     return p_.not_leader();
+  if (&gate == &durable_) last_alone_ = std::max(last_alone_, appended.entry.index);
   const Result<bool> reached = gate.wait(task, appended.entry.index, deadline);
   if (!reached) return lost(reached.error());
   if (!*reached || !is_still_ours(appended)) return p_.not_leader();
@@ -219,6 +227,7 @@ bool Acknowledger::wait_until_held(Task& task, const Appended& appended, Acks ac
   // When the queue is full, batches are refused. Producers wait for the commit well before that.
   if (p_.log.uncommitted_bytes() > p_.options.uncommitted_max / 4) return false;
   last_cached_ = std::max(last_cached_, appended.entry.index);
+  if (acks != Acks::kAll) last_alone_ = std::max(last_alone_, appended.entry.index);
   if (appended.entry.index > p_.group->commit()) note_held(p_, appended);
   return true;
 }

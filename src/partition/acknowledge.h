@@ -48,10 +48,15 @@ class Acknowledger {
   LogIndex committed() const { return committed_.reached(); }
   /// The last entry that this leadership has acknowledged from memory.
   LogIndex last_cached() const { return last_cached_; }
+  /// The last entry that was or will be acknowledged for this replica's copy alone.
+  LogIndex last_alone() const { return last_alone_; }
 
   void on_commit(LogIndex index) { committed_.raise(index); }
   void on_durable(LogIndex index) { durable_.raise(index); }
-  void on_truncate(LogIndex from) { durable_.lower(from - 1); }
+  void on_truncate(LogIndex from) {
+    durable_.lower(from - 1);
+    last_alone_ = std::min(last_alone_, from - 1);
+  }
   void on_progress() { progress_.notify_all(); }
   /// Wakes the fibers that wait for copies in memory, if their outcome is known.
   void wake_held();
@@ -74,6 +79,7 @@ class Acknowledger {
   IndexGate durable_;
   IndexGate held_;  ///< Leader, this term: Raft::held() for min.insync.replicas.
   LogIndex last_cached_;
+  LogIndex last_alone_;
   WaitQueue progress_;  ///< A replica's durable position moved.
 };
 

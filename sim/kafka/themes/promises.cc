@@ -12,10 +12,8 @@ using themes::Script;
 
 // A record is at risk while it waits behind the requests that are in flight to the successor. So
 // the brokers are far apart, and the writers are near and busy.
-void change_leaders_by_plan(Script& play) {
+void put_records_at_risk(Script& play) {
   Scenario& s = play.s;
-  s.brokers = 4;
-  s.replicas = play.one_of({1U, 1U, 3U});
   s.stated["clients.acks_one"] = 1;
   s.stated["end.power_cut"] = 0;
   s.stated["raft.election_timeout"] = (1_s).ns;
@@ -29,6 +27,13 @@ void change_leaders_by_plan(Script& play) {
   s.stated["topic.write_caching"] = 0;
   for (uint32_t a = 0; a < s.brokers; ++a)
     for (uint32_t b = 0; b < a; ++b) play.add(FaultKind::kLinkSlow, {a, b}, 4_s, 70);
+}
+
+void change_leaders_by_plan(Script& play) {
+  Scenario& s = play.s;
+  s.brokers = 4;
+  s.replicas = play.one_of({1U, 1U, 3U});
+  put_records_at_risk(play);
   for (int i = 0; i < 3; ++i) {
     const FaultKind kind = play.one_of({KafkaFault::kMove, KafkaFault::kMove, KafkaFault::kMove,
                                         KafkaFault::kElect, KafkaFault::kLend});
@@ -43,6 +48,20 @@ void change_leaders_by_plan(Script& play) {
     play.add(KafkaFault::kStop, {play.broker()}, down);
   }
   play.wait(1_s);
+}
+
+// What a follower has not even received is lost if the leader leaves, so few entries are in flight.
+void stop_beside_stalled_followers(Script& play) {
+  play.s.brokers = play.s.replicas = play.s.partitions = 3;
+  put_records_at_risk(play);
+  play.s.stated["raft.append_entries"] = 1;
+  const uint32_t stopped = play.broker();
+  const Duration stall = play.ms(4'000, 25'000);
+  for (uint32_t other = 0; other < play.s.brokers; ++other)
+    if (other != stopped) play.add(FaultKind::kStuckSync, {other}, stall);
+  play.wait(play.ms(500, 3'000));
+  play.add(KafkaFault::kStop, {stopped}, 3_s);
+  play.wait(stall + 3_s);
 }
 
 void separate_controllers(Script& play) {
@@ -89,7 +108,8 @@ bool has_only_planned_changes(const Scenario& scenario) {
     return f.kind == KafkaFault::kMove || f.kind == KafkaFault::kElect ||
            f.kind == KafkaFault::kLend || f.kind == KafkaFault::kStop ||
            f.kind == KafkaFault::kRetire || f.kind == FaultKind::kHeal ||
-           f.kind == FaultKind::kReseed || f.kind == FaultKind::kLinkSlow;
+           f.kind == FaultKind::kReseed || f.kind == FaultKind::kLinkSlow ||
+           f.kind == FaultKind::kStuckSync;
   });
 }
 
@@ -97,9 +117,9 @@ bool draw_promise(Scenario& scenario, Tape& tape) {
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "promise"});
   if (!draws.hits(1, 12, "a promise is aimed at")) return false;
   Script play = themes::begin_aimed(scenario, tape, 60);
-  play.one_of({change_leaders_by_plan, change_leaders_by_plan, put_a_directory_back,
-               put_a_directory_back, start_without_controllers, depose_leaders, depose_leaders,
-               delete_transactions})(play);
+  play.one_of({change_leaders_by_plan, change_leaders_by_plan, stop_beside_stalled_followers,
+               put_a_directory_back, put_a_directory_back, start_without_controllers,
+               depose_leaders, depose_leaders, delete_transactions})(play);
   play.add(FaultKind::kHeal);
   scenario.length = play.now - Instant{};
   return true;

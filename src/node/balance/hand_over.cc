@@ -13,7 +13,7 @@ namespace {
 const NoteKind kNoteHandOver("node.hand_over");
 
 constexpr Duration kHandOverMax = 5_s;
-constexpr Duration kLastCommitMax = 15_s;
+constexpr Duration kBacklogWarning = 5_s;
 constexpr Duration kHandOverPoll = 20_ms;
 constexpr Duration kLockDrainPoll = 100_ms;
 constexpr Duration kStayingAnswer = 500_ms;
@@ -85,35 +85,39 @@ std::vector<BrokerId> find_willing(Task& task, Runtime& runtime, PeerChannel& pe
   return willing;
 }
 
-// I-D10: followers may lag by more than a transfer lasts, and acks=1 was given for their backlog.
-// The result tells whether a leader of the shard is still committing what it had at the first call.
-std::function<bool(BrokerShard&)> watch_backlogs(Runtime& runtime) {
-  struct Backlog {
-    LogIndex end;
-    LogIndex commit;
-    Instant advanced;
-  };
-  // Each shard writes only its own element.
-  const auto all =
-      std::make_shared<std::vector<std::map<PartitionKey, Backlog>>>(runtime.shard_count());
-  return [all](BrokerShard& shard) {
-    std::map<PartitionKey, Backlog>& own = all->at(shard.runtime().shard().value);
-    const Instant now = shard.runtime().now();
-    bool shrinks = false;
-    for (Partition* partition : shard.partitions()) {
-      RaftGroup* group = partition->group();
-      if (group == nullptr || group->role() != Role::kLeader) continue;
-      group->stand_by(true);
-      const LogIndex commit = group->raft().commit();
-      Backlog& backlog =
-          own.try_emplace(partition->key(), Backlog{group->log().last_index(), commit, now})
-              .first->second;
-      if (std::exchange(backlog.commit, commit) < commit) backlog.advanced = now;
-      shrinks |= commit < backlog.end &&
-                 now < backlog.advanced + group->raft().options().election_timeout_max;
-    }
-    return shrinks;
-  };
+// I-D10: the first partition that `shard` leads, and of which no majority has all records that were
+// acknowledged with acks=1. The shard acknowledges no further records in that way.
+std::optional<std::string> find_backlog(BrokerShard& shard) {
+  std::optional<std::string> found;
+  for (Partition* partition : shard.partitions()) {
+    RaftGroup* group = partition->group();
+    if (group == nullptr) continue;
+    group->stand_by(true);
+    if (!found && partition->has_backlog())
+      found = fmt::format("{}-{}", partition->topic_name(), partition->key().partition);
+  }
+  return found;
+}
+
+// The wait has no limit, because the records would be lost. A leader that hears no majority steps
+// down, and that ends it too. Returns whether there was a backlog.
+bool await_backlogs(Task& task, Runtime& runtime, const OnAnyShard& on_any_shard) {
+  Instant warn_at = runtime.now();
+  for (bool waited = false;; waited = true) {
+    const bool warns = runtime.now() >= warn_at;
+    if (warns) warn_at = runtime.now() + kBacklogWarning;
+    const bool has_backlog = on_any_shard([warns](BrokerShard& shard) {
+      const std::optional<std::string> partition = find_backlog(shard);
+      if (partition && warns)
+        shard.runtime().log().warn(
+            "node",
+            "the stop waits until a majority of the replicas of {} has the records that were "
+            "acknowledged with acks=1; a second signal ends this node at once, and may lose them",
+            *partition);
+      return partition.has_value();
+    });
+    if (!has_backlog || !runtime.sleep_for(task, kHandOverPoll)) return waited;
+  }
 }
 
 bool leads_with_others(const Partition* partition) {
@@ -188,23 +192,15 @@ void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
     (void)pass_on(others, Urgency::kOrdered, limit);
     if (!runtime.sleep_until(task, std::min(limit, runtime.now() + kLockDrainPoll))) return;
   }
-  const Instant end = runtime.now() + (kHandOverMax - kSuccessorsKnown);
-  const auto has_backlog = watch_backlogs(runtime);
-  for (staying = others; runtime.now() < end && pass_on(staying, Urgency::kForced, end);) {
-    any = true;
-    (void)on_any_shard(has_backlog);
-    if (!runtime.sleep_until(task, std::min(end, runtime.now() + kHandOverPoll))) return;
-    (void)on_any_shard(drain_locks);  // Deliveries must not resume.
-  }
-  for (const Instant limit = runtime.now() + kLastCommitMax;
-       !others.empty() && on_any_shard(has_backlog);) {
-    if (runtime.now() >= limit) {
-      runtime.log().warn("node", "followers still lag, so records that had acks=1 may be lost");
-      break;
+  do {
+    const Instant end = runtime.now() + (kHandOverMax - kSuccessorsKnown);
+    for (staying = others; runtime.now() < end && pass_on(staying, Urgency::kForced, end);) {
+      any = true;
+      if (!runtime.sleep_until(task, std::min(end, runtime.now() + kHandOverPoll))) return;
+      (void)on_any_shard(drain_locks);  // Deliveries must not resume.
     }
-    if (!runtime.sleep_for(task, kHandOverPoll)) return;
-  }
-  if (any) (void)runtime.sleep_for(task, kSuccessorsKnown);
+    if (std::exchange(any, false) && !runtime.sleep_for(task, kSuccessorsKnown)) return;
+  } while (await_backlogs(task, runtime, on_any_shard));
 }
 
 }  // namespace taffrail

@@ -31,7 +31,8 @@ using OnAnyShard = std::function<bool(std::function<bool(BrokerShard&)>)>;
 /// Hands the node's leaderships to those of `others` that answer and are not stopping themselves.
 /// A partition whose queues have running jobs follows when these end, or after `drain_max`. The
 /// node waits for them even if the partition has no successor. The transfers take five seconds at
-/// most. A leader that remains then waits up to 15 seconds for its followers to catch up.
+/// most. A leader that remains waits until all that it has acknowledged is committed, and tries
+/// again.
 void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
                            const std::vector<BrokerId>& others, Duration drain_max,
                            const OnAnyShard& on_any_shard);

@@ -16,7 +16,7 @@ Duration stop_together(BrokerWorld& w, const std::vector<uint32_t>& brokers) {
       w.cluster.node(i)->stop(task);
       ++stopped;
     });
-  EXPECT_TRUE(w.world.run_until([&] { return stopped == brokers.size(); }, 60_s));
+  EXPECT_TRUE(w.world.run_until([&] { return stopped == brokers.size(); }, 90_s));
   return w.world.now() - begun;
 }
 
@@ -49,17 +49,32 @@ TEST(Stopping, WaitsForNothingWhereNobodyCanTakeOver) {
   EXPECT_LT(stop_together(two, {0, 1}).ms(), 100);
 }
 
+// The successors answer, but cannot make their logs or their votes durable for a minute.
+Duration stop_beside_stalled_followers(BrokerWorld& w, int16_t acks) {
+  const uint32_t leader = w.leader_of("t");
+  for (uint32_t i = 0; i < 3; ++i)
+    if (i != leader) w.world.disk(w.cluster.broker(i)).stick_syncs(w.world.now() + 60_s);
+  w.run([&](Wire& wire) { (void)wire.produce("t", batch_of({"v"}), acks); }, leader);
+  return stop_together(w, {leader});
+}
+
 TEST(Stopping, GivesUpAfterFiveSeconds) {
   BrokerWorld w(1, 3);
   w.create_topic("t", 1, 3);
-  const uint32_t leader = w.leader_of("t");
-  // The successors answer, but cannot make their logs or their votes durable.
-  for (uint32_t i = 0; i < 3; ++i)
-    if (i != leader) w.world.disk(w.cluster.broker(i)).stick_syncs(w.world.now() + 30_s);
-  w.run([](Wire& wire) { (void)wire.produce("t", batch_of({"v"}), 1); }, leader);
-  const Duration took = stop_together(w, {leader});
+  const Duration took = stop_beside_stalled_followers(w, -1);
   EXPECT_GT(took.ms(), 4000);
   EXPECT_LT(took.ms(), 5100);
+}
+
+TEST(Stopping, WaitsUntilAMajorityHasWhatItAcknowledgedAndThenHandsOver) {
+  BrokerWorld w(1, 3);
+  w.create_topic("t", 1, 3);
+  const uint32_t leader = w.leader_of("t");
+  const Duration took = stop_beside_stalled_followers(w, 1);
+  EXPECT_GT(took.ms(), 59'000);
+  EXPECT_LT(took.ms(), 62'000);
+  w.world.run_for(1_s);
+  EXPECT_EQ(w.replica((leader + 1) % 3, "t")->view().high_watermark, Offset(1));
 }
 
 }  // namespace

@@ -52,13 +52,24 @@ std::optional<uint64_t> configs_of_steady_queue(Stage& stage, const PartitionKey
   return queue ? std::optional(queue->configs) : std::nullopt;
 }
 
-// The values of most records are padded with this letter.
-std::optional<size_t> place_in_records(std::string_view bytes, Stream& draws) {
+// The values of most records are padded with one letter. Elsewhere, damage often comes in a burst.
+// Greetings are few, so they are struck more often, near the words that announce their checksum.
+std::vector<size_t> places_to_garble(std::string_view bytes, bool anywhere, Stream& draws) {
   constexpr std::string_view kPadding = "xxxxxxxxxxxxxxxx";
-  size_t found = bytes.find(kPadding, draws.draw(bytes.size(), "from where"));
-  if (found == std::string_view::npos) found = bytes.find(kPadding);
-  if (found == std::string_view::npos) return std::nullopt;
-  return found + kPadding.size() / 2;
+  const size_t sums = bytes.find("sums=");
+  const bool is_greeting = sums != std::string_view::npos;
+  if (!draws.hits(1, anywhere && !is_greeting ? 30 : 3, "this segment is garbled")) return {};
+  size_t place = draws.draw(bytes.size(), "which byte");
+  if (!anywhere) {
+    place = bytes.find(kPadding, place);
+    if (place == std::string_view::npos) place = bytes.find(kPadding);
+    if (place == std::string_view::npos) return {};
+    return {place + kPadding.size() / 2};
+  }
+  if (is_greeting && draws.hits(1, 2, "near the checksum")) place = sums + place % 8;
+  const size_t second = place + draws.draw(16, "length of the burst");
+  if (second == place || second >= bytes.size()) return {place};
+  return {place, second};
 }
 
 }  // namespace
@@ -220,13 +231,12 @@ void garble(Stage& stage, const Fault& fault) {
     };
     if (fault.amount != 0 && !(has_sums(from) && has_sums(to))) return;
     Stream& draws = stage.draws(fault);
-    if (!draws.hits(1, fault.amount == 0 ? 3 : 30, "this segment is garbled")) return;
-    const std::optional<size_t> place = fault.amount == 0
-                                            ? place_in_records(as_text(bytes.view()), draws)
-                                            : draws.draw(bytes.size(), "which byte");
-    if (!place) return;
+    const std::vector<size_t> places =
+        places_to_garble(as_text(bytes.view()), fault.amount != 0, draws);
+    if (places.empty()) return;
     bytes = Slice(bytes.view());  // The sender's log shares the original.
-    bytes.mutable_view()[*place] ^= static_cast<uint8_t>(1U << draws.draw(8, "which bit"));
+    for (const size_t place : places)
+      bytes.mutable_view()[place] ^= static_cast<uint8_t>(1U << draws.draw(8, "which bit"));
     note_link(stage.world, NodeId(to), NodeId(from), "gets a flipped bit in a message from");
     stage.nemesis.took(fault.kind);
   };

@@ -527,7 +527,9 @@ void LossDrillRun::older_metadata() {
   constexpr uint32_t kLearner = 3;
   std::vector<LogIndex> changes;
   if (!create_topic(0) || !write()) return;
-  const auto lagging = static_cast<uint32_t>(draws_.draw(3, "broker"));
+  const uint32_t lagging = draws_.hits(1, 2, "the leader lags")
+                               ? cluster_.leader_of(kMetadataPartition).value_or(0)
+                               : static_cast<uint32_t>(draws_.draw(3, "broker"));
   std::optional<LogIndex> reach;
   size_t joined = 0;
   for (const uint32_t i : {kLearner, lagging, (lagging + 1) % 3, (lagging + 2) % 3}) {

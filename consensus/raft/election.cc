@@ -206,14 +206,19 @@ Result<> Raft::transfer_leadership(ReplicaId to, Instant now, Effects& out) {
     return fail(Errc::kBusy, "another transfer is under way");
   transfer_to_ = to;
   transfer_deadline_ = now + options_.election_timeout_max;
-  finish_transfer_if_caught_up(*find_progress(to), out);
+  finish_transfer_if_caught_up(out);
   return {};
 }
 
-void Raft::finish_transfer_if_caught_up(const Progress& progress, Effects& out) {
-  if (transfer_to_ != progress.replica || progress.match != log_.last().index) return;
+// I-D10: the successor deposes this leader at once, so no majority may be left that lacks entries.
+void Raft::finish_transfer_if_caught_up(Effects& out) {
+  const auto has_log = [this](const ReplicaId& voter) {
+    const Progress* progress = find_progress(voter);
+    return voter == options_.self || (progress != nullptr && progress->match == log_.last().index);
+  };
+  if (!transfer_to_ || !has_log(*transfer_to_) || !quorum_of(configuration(), has_log)) return;
   timeout_now_term_ = term_;
-  out.send(progress.replica, TimeoutNow{term_});
+  out.send(*transfer_to_, TimeoutNow{term_});
 }
 
 void Raft::on_timeout_now(ReplicaId from, const TimeoutNow&, Instant now, Effects& out) {

@@ -241,7 +241,7 @@ void Raft::on_match(ReplicaId from, LogIndex match, Instant now, Effects& out) {
   if (role_ != Role::kLeader || !progress) return;
   want(*progress, out);
   announce_commit(*progress, out);
-  finish_transfer_if_caught_up(*progress, out);
+  finish_transfer_if_caught_up(out);
 }
 
 void Raft::lead_commit(Instant now, Effects& out) {

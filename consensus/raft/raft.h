@@ -288,7 +288,7 @@ class Raft {
   void on_vote_request(ReplicaId from, const VoteRequest& request, Instant now, Effects& out);
   void on_vote_reply(ReplicaId from, const VoteReply& reply, Instant now, Effects& out);
   void on_refusal(ReplicaId from, const VoteReply& reply, Instant now);
-  void finish_transfer_if_caught_up(const Progress& progress, Effects& out);
+  void finish_transfer_if_caught_up(Effects& out);
   void on_timeout_now(ReplicaId from, const TimeoutNow& message, Instant now, Effects& out);
   void check_quorum(Instant now, Effects& out);
   Instant quorum_contact() const;

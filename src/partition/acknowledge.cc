@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "consensus/raft/quorum.h"
 #include "partition/partition_state.h"
 
 namespace taffrail {
@@ -136,9 +137,10 @@ std::optional<Fault> Partition::wait_acknowledged(Task& task, const Appended& ap
 
 bool Partition::has_backlog() const {
   const State& s = *state_;
-  return s.role == Role::kLeader && s.group->quarantine().empty() &&
-         s.group->commit() < s.acknowledger.last_alone() &&
-         s.group->configuration().all_voters() != std::vector{s.group->raft().self()};
+  if (s.role != Role::kLeader || !s.group->quarantine().empty()) return false;
+  const auto is_other = [&](const ReplicaId& voter) { return voter != s.group->raft().self(); };
+  return s.group->commit() < std::min(s.acknowledger.last_alone(), s.log.last_index()) &&
+         quorum_of(s.group->configuration(), is_other);
 }
 
 std::optional<Fault> Acknowledger::wait(Task& task, const Appended& appended, Acks acks,

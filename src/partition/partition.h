@@ -208,8 +208,8 @@ class Partition {
   /// May be called any time after the append. With write.caching, copies in memory count too.
   std::optional<Fault> wait_acknowledged(Task& task, const Appended& appended, Acks acks,
                                          Instant deadline);
-  /// Whether this replica leads, and other voters must still get records that it has acknowledged
-  /// with acks=1 (I-D10).
+  /// Whether this replica leads, and the other voters could elect a leader that lacks records which
+  /// this one has acknowledged with acks=1 (I-D10).
   bool has_backlog() const;
   /// Waits until the batches that this leader has acknowledged from memory so far are committed
   /// and applied, so that view() includes them (I-D12). Returns at once without write.caching.

@@ -52,13 +52,16 @@ void change_leaders_by_plan(Script& play) {
 
 // What a follower has not even received is lost if the leader leaves, so few entries are in flight.
 void stop_beside_stalled_followers(Script& play) {
-  play.s.brokers = play.s.replicas = play.s.partitions = 3;
+  play.s.brokers = play.s.replicas = play.one_of({3U, 5U});
+  play.s.partitions = 3;
   put_records_at_risk(play);
   play.s.stated["raft.append_entries"] = 1;
-  const uint32_t stopped = play.broker();
+  const std::vector<uint32_t> all = play.brokers(play.s.brokers);
+  const uint32_t stopped = all.front();
   const Duration stall = play.ms(4'000, 25'000);
-  for (uint32_t other = 0; other < play.s.brokers; ++other)
-    if (other != stopped) play.add(FaultKind::kStuckSync, {other}, stall);
+  // Just a majority stalls, so with five replicas a successor is ready.
+  for (size_t i = all.size() / 2; i < all.size(); ++i)
+    play.add(FaultKind::kStuckSync, {all[i]}, stall);
   play.wait(play.ms(500, 3'000));
   play.add(KafkaFault::kStop, {stopped}, 3_s);
   play.wait(stall + 3_s);

@@ -84,6 +84,8 @@ void UpNodes::stop_all(Task& task) {
       if (is_crash(*ended)) (void)note_end(task, *child.node, *ended);
       continue;
     }
+    (void)session_.out.note(task, fmt::format("node {} has not stopped in time, and is killed",
+                                              child.node->config.id.value));
     child.tell_to_end(Signal::kKill);
     (void)child.process->wait(task);
   }

@@ -107,6 +107,7 @@ bool await_backlogs(Task& task, Runtime& runtime, const OnAnyShard& on_any_shard
     const bool warns = runtime.now() >= warn_at;
     if (warns) warn_at = runtime.now() + kBacklogWarning;
     const bool has_backlog = on_any_shard([warns](BrokerShard& shard) {
+      (void)drain_locks(shard);
       const std::optional<std::string> partition = find_backlog(shard);
       if (partition && warns)
         shard.runtime().log().warn(

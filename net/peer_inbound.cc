@@ -49,7 +49,7 @@ Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {
   back.kind = welcome ? GreetingKind::kWelcome : GreetingKind::kRefusal;
   const bool is_link = welcome && hello->meant != kNoBroker && !lane_;
   const bool offers_lanes = is_link && context_.options.offers_lanes && hello->from.shards > 1;
-  if (welcome) back.reason = context_.offer(hello->from.replica, offers_lanes ? id_ : 0);
+  if (welcome) back.reason = context_.offer(hello->from.replica.node, offers_lanes ? id_ : 0);
   if (hello && !lane_ &&
       (hello->meant == context_.self.replica.node || (hello->meant == kNoBroker && !welcome))) {
     PeerIdentity met = hello->from;

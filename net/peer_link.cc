@@ -85,14 +85,18 @@ std::string PeerContext::forbids(const PeerStream& stream) const {
   return "the secret that this link has proved was removed";
 }
 
-std::string PeerContext::offer(const ReplicaId& to, uint64_t link) const {
+std::string PeerContext::offer(BrokerId to, uint64_t link) const {
   return encode_offer({options.piece_bytes > 0, advertised, link, restore_id,
-                       peers.position_of ? peers.position_of(to) : SeenPosition{}});
+                       peers.positions_of ? peers.positions_of(to) : std::vector<SeenPosition>{}});
 }
 
-std::string PeerContext::check_position(const PeerIdentity& by, const SeenPosition& seen) const {
+std::string PeerContext::check_position(const PeerIdentity& by,
+                                        const std::vector<SeenPosition>& seen) const {
+  const auto is_reached = [&](const SeenPosition& one) {
+    return peers.on_position_seen(by.replica.node, one);
+  };
   if (!peers.on_position_seen || by.cluster != self.cluster ||
-      peers.on_position_seen(by.replica.node, seen))
+      std::ranges::all_of(seen, is_reached))
     return {};
   return fmt::format("node {} has gone back in time, and first has to record that",
                      self.replica.node.value);
@@ -109,7 +113,7 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   hello.from = context.self;
   hello.meant = meant;
   hello.summed = context.options.sums;
-  hello.reason = context.offer({meant, {}});
+  hello.reason = context.offer(meant);
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
   // The secret may have changed while we waited.

@@ -30,9 +30,9 @@ struct PeerContext {
   /// Why the present settings do not allow `stream`; empty if they do.
   std::string forbids(const PeerStream& stream) const;
   /// The text of this node's hello or welcome. `link`: see PeerOffer.
-  std::string offer(const ReplicaId& to, uint64_t link = 0) const;
+  std::string offer(BrokerId to, uint64_t link = 0) const;
   /// Calls Peers::on_position_seen, and returns why a link must wait; empty if it need not.
-  std::string check_position(const PeerIdentity& by, const SeenPosition& seen) const;
+  std::string check_position(const PeerIdentity& by, const std::vector<SeenPosition>& seen) const;
   /// Calls Peers::on_greeting if `who` is in a cluster.
   void meet(const PeerIdentity& who, const Endpoint& at) const;
 };

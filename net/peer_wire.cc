@@ -187,8 +187,8 @@ std::string encode_offer(const PeerOffer& offer) {
   std::string text = offer.takes_pieces ? "pieces" : "";
   if (offer.link != 0) text += fmt::format(" link={}", offer.link);
   if (offer.restore_id != 0) text += fmt::format(" restore={}", offer.restore_id);
-  if (offer.seen.position != 0)
-    text += fmt::format(" disk={} seen={}", offer.seen.disk, offer.seen.position);
+  for (const SeenPosition& seen : offer.seen)
+    text += fmt::format(" disk={} seen={}", seen.disk, seen.position);
   if (!offer.at.host.empty()) text += " at=" + offer.at.text();
   return text;
 }
@@ -201,8 +201,9 @@ PeerOffer decode_offer(std::string_view text) {
     if (word == "pieces") offer.takes_pieces = true;
     if (word.starts_with("link=")) read_number_into(word.substr(5), offer.link);
     if (word.starts_with("restore=")) read_number_into(word.substr(8), offer.restore_id);
-    if (word.starts_with("disk=")) read_number_into(word.substr(5), offer.seen.disk);
-    if (word.starts_with("seen=")) read_number_into(word.substr(5), offer.seen.position);
+    if (word.starts_with("disk=")) read_number_into(word.substr(5), offer.seen.emplace_back().disk);
+    if (word.starts_with("seen=") && !offer.seen.empty())
+      read_number_into(word.substr(5), offer.seen.back().position);
     if (word.starts_with("at=")) offer.at = Endpoint::parse(word.substr(3)).value_or(Endpoint{});
   }
   return offer;

@@ -29,8 +29,8 @@ struct PeerOffer {
   Endpoint at = {};  ///< Where the sender listens; empty if it does not say.
   /// In the welcome of a link: the number by which lanes name this connection. 0: no lanes.
   uint64_t link = 0;
-  uint64_t restore_id = 0;  ///< Peers::set_restore_id().
-  SeenPosition seen = {};   ///< Peers::position_of the receiver.
+  uint64_t restore_id = 0;              ///< Peers::set_restore_id().
+  std::vector<SeenPosition> seen = {};  ///< Peers::positions_of the receiver.
 };
 std::string encode_offer(const PeerOffer& offer);
 /// Skips the words that it does not understand.

@@ -129,9 +129,9 @@ class Peers final : public PeerChannel {
   /// decides whether that cluster is its own. `at`: where it listens; empty if its release does not
   /// say. Must not wait.
   std::function<void(const PeerIdentity& who, const Endpoint& at)> on_greeting;
-  /// Each greeting tells the other side what this returns for it. A dialler does not know the other
-  /// side's disk yet, and leaves it zero. Must not wait.
-  std::function<SeenPosition(const ReplicaId& node)> position_of;
+  /// Each greeting tells the other side what this returns for it: a position for each disk that it
+  /// has used. Must not wait.
+  std::function<std::vector<SeenPosition>(BrokerId node)> positions_of;
   /// A node of this cluster has told that in its greeting. If the result is false, no link to or
   /// from it comes up this time. Must not wait.
   std::function<bool(BrokerId by, const SeenPosition& seen)> on_position_seen;

@@ -309,6 +309,7 @@ enum class Detour : uint8_t {
   kSecondUnmounted,
   kOnlySecondIsOld,
   kFirstIsNew,
+  kEmptyThenFirstIsNew,
 };
 
 Detour draw_detour(Ambush& a, uint32_t victim) {
@@ -316,7 +317,7 @@ Detour draw_detour(Ambush& a, uint32_t victim) {
   World& world = a.stage.world;
   Stream& draws = a.stage.draws(a.fault);
   if (world.disk_count(node) > 1 && &a.disk(victim) == &world.disk(node, 1))
-    return static_cast<Detour>(draws.draw(5, "the first start"));
+    return static_cast<Detour>(draws.draw(6, "the first start"));
   return draws.hits(1, 3, "the first start") ? Detour::kEmptyDisks : Detour::kNone;
 }
 
@@ -330,17 +331,18 @@ void lay_put_back(Ambush& a) {
   const NodeId node = a.stage.cluster.broker(victim);
   const bool has_controllers = a.stage.cluster.controller_count() == 3;
   const Detour detour = draw_detour(a, victim);
+  const bool starts_empty = detour == Detour::kEmptyDisks || detour == Detour::kEmptyThenFirstIsNew;
   const auto copy = [=, &a, &world](uint32_t d) {
     return copy_of(world.disk(node, d), a.stage.draws(a.fault));
   };
   const auto first = std::make_shared<std::vector<DiskImage>>();
   const auto later = std::make_shared<std::map<uint32_t, DiskImage>>();
   for (uint32_t d = 0; d < world.disk_count(node); ++d) {
-    const bool is_empty =
-        detour == Detour::kEmptyDisks || (detour == Detour::kSecondUnmounted && d == 1);
+    const bool is_empty = starts_empty || (detour == Detour::kSecondUnmounted && d == 1);
     first->push_back(is_empty || (detour == Detour::kFirstIsNew && d == 0) ? DiskImage() : copy(d));
     if (is_empty || (detour == Detour::kOnlySecondIsOld && d == 1)) later->emplace(d, copy(d));
   }
+  if (detour == Detour::kEmptyThenFirstIsNew) later->at(0) = DiskImage();
   // Without two of its controllers, the victim cannot register again.
   if (has_controllers && detour == Detour::kNone)
     a.then([=, &a] {
@@ -361,7 +363,7 @@ void lay_put_back(Ambush& a) {
       for (const uint32_t broker : {0U, 1U}) a.start(broker);
   });
   if (detour != Detour::kNone) {
-    a.wait(detour == Detour::kEmptyDisks ? 3_s : 1_s);
+    a.wait(starts_empty ? 3_s : 1_s);
     a.then([=, &a, &world] {
       a.cut_power(victim);
       for (auto& [d, image] : *later) world.disk(node, d).image() = std::move(image);

@@ -61,17 +61,18 @@ Result<> Node::State::load_position(Task& task) {
     if (one.directory == 0 || !one.position) continue;
     const bool has_logs = std::ranges::any_of(
         *found, [&](const Found& any) { return any.directory == one.directory && any.has_logs; });
+    // Even a directory without logs votes, and may have had some since.
+    const bool was_used = has_logs || !directory_clusters_[one.directory].is_zero();
     const uint64_t disk = identity_.more_disks.at(one.directory - 1).low;
     const auto least = file.disks.find(disk);
     const bool is_unknown = least == file.disks.end();
     // The node has gone on without it, so no peer can tell its age any more.
     const bool is_late = file.has_gone_back || (!file.peers.empty() && *one.position > 0);
-    if (is_unknown ? has_logs && is_late : *one.position < least->second)
+    if (is_unknown ? was_used && is_late : *one.position < least->second)
       return go_back(task,
                      fmt::format("data directory {} is older than the first", one.directory + 1),
                      file.own);
-    // Peers may hear of a position before the further directories have it.
-    if (is_unknown && has_logs && (file.inherited == 0 || *one.position < file.inherited))
+    if (is_unknown && was_used && (file.inherited == 0 || *one.position < file.inherited))
       file.inherited = *one.position + 1;
     position_.has_news |= file.disks.try_emplace(disk, *one.position).second;
   }
@@ -90,7 +91,7 @@ Result<> Node::State::save_position(Task& task) {
 }
 
 void Node::State::share_position() {
-  peers_.position_of = [this](const ReplicaId& node) { return position_.file.seen_of(node); };
+  peers_.positions_of = [this](BrokerId node) { return position_.file.seen_of(node); };
   peers_.on_position_seen = std::bind_front(&State::on_position_seen, this);
   peers_.serve(std::string(kPositionService),
                [this](Task&, const PeerIdentity& from, const Slice& body) -> Result<Chain> {
@@ -107,7 +108,7 @@ void Node::State::share_position() {
 bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
   const bool is_of_this_disk = seen.disk == identity_.replica.disk.low;
   if (!is_of_this_disk && position_.file.inherited == 0) return true;
-  const uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited;
+  const uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited - 1;
   if (seen.position <= reached || seen.position > kPositionMax) return true;
   if (stopped_ || std::exchange(position_.is_going_back, true)) return false;
   runtime_.spawn(scope_, "node/go-back", [this, by, seen](Task& task) {
@@ -183,6 +184,8 @@ void Node::State::run_position(Task& task) {
         (!registered_ && std::ranges::none_of(addresses_.linked(), is_connected)))
       continue;
     (void)advance_position(task);
+    // A further directory that stays behind what peers have heard counts as an old copy.
+    (void)position_.further_writes.lock(task, runtime_.now() + kPositionInterval / 4);
     tell_position(task);
   }
 }

@@ -13,11 +13,9 @@ constexpr uint8_t kPositionFormat = 1;
 
 }  // namespace
 
-SeenPosition PositionFile::seen_of(const ReplicaId& of) const {
-  const auto known = peers.find(of.node);
-  if (known == peers.end()) return {};
-  const auto seen = std::ranges::find(known->second, of.disk.low, &SeenPosition::disk);
-  return seen == known->second.end() ? known->second.back() : *seen;
+std::vector<SeenPosition> PositionFile::seen_of(BrokerId node) const {
+  const auto known = peers.find(node);
+  return known == peers.end() ? std::vector<SeenPosition>{} : known->second;
 }
 
 bool PositionFile::remember(BrokerId node, const SeenPosition& told) {

@@ -29,12 +29,11 @@ struct PositionFile {
   /// been one of them since the node last went back.
   std::map<uint64_t, uint64_t> disks = {};
   bool has_gone_back = false;
-  /// Further directories have brought logs to a new first one. They are an old copy if an earlier
-  /// first disk has passed this position. 0 if there are none.
+  /// Used directories have joined a new first one. They are an old copy if another first disk has
+  /// reached this position. 0 if there are none.
   uint64_t inherited = 0;
 
-  /// What is known of that disk, or else of the node's newest disk.
-  SeenPosition seen_of(const ReplicaId& of) const;
+  std::vector<SeenPosition> seen_of(BrokerId node) const;
   /// Returns whether that is news. Beyond four disks of a node, the least used one is forgotten.
   bool remember(BrokerId node, const SeenPosition& told);
 

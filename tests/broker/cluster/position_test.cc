@@ -20,9 +20,9 @@ TEST(PositionFile, StartsOnEmptyDisksDoNotDisplaceTheDiskThatWasInUse) {
   EXPECT_TRUE(file.remember(node, {1, 500}));
   EXPECT_FALSE(file.remember(node, {1, 499}));
   for (uint64_t disk = 2; disk < 10; ++disk) EXPECT_TRUE(file.remember(node, {disk, 3}));
-  EXPECT_EQ(file.seen_of({node, {0, 1}}).position, 500U);
-  EXPECT_EQ(file.seen_of({node, {}}).disk, 9U);
-  EXPECT_EQ(file.peers.at(node).size(), 4U);
+  EXPECT_EQ(file.seen_of(node).front(), (SeenPosition{1, 500}));
+  EXPECT_EQ(file.seen_of(node).back().disk, 9U);
+  EXPECT_EQ(file.seen_of(node).size(), 4U);
 }
 
 TEST(PositionFile, DamageIsDetected) {

@@ -75,6 +75,7 @@ class LossDrillRun final : public ClientActivity {
   bool leave_uncommitted_batch(uint32_t leader);
 
   void only_replica();
+  void lost_last_chunk();
   void lost_marker();
   void lost_chunk();
   void lost_begin();

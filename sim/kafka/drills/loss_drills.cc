@@ -39,6 +39,23 @@ void LossDrillRun::only_replica() {
   if (settle()) judge_records();
 }
 
+// The hole ends where the checkpoint does, and its stand-ins get the later term of the next entry.
+void LossDrillRun::lost_last_chunk() {
+  if (!create_topic() || !write()) return;
+  if (draws_.hits(1, 2, "an intact chunk")) checkpoint();
+  if (!write()) return;
+  for (Written& written : written_) written.may_be_lost = true;
+  checkpoint();
+  const LogIndex last = last_entry(key_);
+  restart_all();
+  if (!await_start() || !write()) return;
+  hide_chunk(0, last);
+  restart_all();
+  if (!give_up_damage()) return;
+  restart_all();
+  if (await_start() && write()) judge_records();
+}
+
 // In version 1 of the protocol, both transactions have the same epoch.
 void LossDrillRun::lost_marker() {
   if (!create_topic() || !write()) return;
@@ -585,7 +602,7 @@ void LossDrillRun::start() {
     case LossDrill::kNone:
       return;
     case LossDrill::kOnlyReplica:
-      return only_replica();
+      return draws_.hits(1, 3, "the last chunk") ? lost_last_chunk() : only_replica();
     case LossDrill::kLostEnd:
       if (draws_.hits(1, 4, "a begin")) return lost_begin();
       if (draws_.hits(1, 2, "a chunk")) return lost_chunk();

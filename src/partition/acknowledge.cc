@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "consensus/raft/quorum.h"
 #include "partition/partition_state.h"
@@ -138,9 +140,16 @@ std::optional<Fault> Partition::wait_acknowledged(Task& task, const Appended& ap
 bool Partition::has_backlog() const {
   const State& s = *state_;
   if (s.role != Role::kLeader || !s.group->quarantine().empty()) return false;
-  const auto is_other = [&](const ReplicaId& voter) { return voter != s.group->raft().self(); };
-  return s.group->commit() < std::min(s.acknowledger.last_alone(), s.log.last_index()) &&
-         quorum_of(s.group->configuration(), is_other);
+  const LogIndex last = std::min(s.acknowledger.last_alone(), s.log.last_index());
+  if (last <= s.group->commit()) return false;
+  const std::vector<RaftGroup::MemberView> members = s.group->members();
+  const auto lacks = [&](const ReplicaId& voter) {
+    const auto member = std::ranges::find(members, voter, &RaftGroup::MemberView::replica);
+    return voter != s.group->raft().self() && (member == members.end() || member->match < last);
+  };
+  // A replica that lags may know only the old half of a joint membership.
+  const Configuration& now = s.group->configuration();
+  return majority_of(now.voters, lacks) || (now.joint() && majority_of(now.old_voters, lacks));
 }
 
 std::optional<Fault> Acknowledger::wait(Task& task, const Appended& appended, Acks acks,

@@ -63,6 +63,11 @@ void stop_beside_stalled_followers(Script& play) {
   for (size_t i = all.size() / 2; i < all.size(); ++i)
     play.add(FaultKind::kStuckSync, {all[i]}, stall);
   play.wait(play.ms(500, 3'000));
+  if (play.one_in(3)) {
+    const std::ptrdiff_t kept = play.one_of({1, 2});
+    play.add(KafkaFault::kMove, {all.begin(), all.begin() + kept}, {}, play.partition());
+    play.wait(1_s);
+  }
   play.add(KafkaFault::kStop, {stopped}, 3_s);
   play.wait(stall + 3_s);
 }

@@ -76,6 +76,8 @@ Result<> Node::State::load_position(Task& task) {
       file.inherited = *one.position + 1;
     position_.has_news |= file.disks.try_emplace(disk, *one.position).second;
   }
+  // A new directory is about to join the cluster, and must not seem used after a crash.
+  if (position_.has_news) (void)save_position(task);
   return {};
 }
 
@@ -107,6 +109,10 @@ void Node::State::share_position() {
 
 bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
   const bool is_of_this_disk = seen.disk == identity_.replica.disk.low;
+  // A node whose disks are all new counts on from its old ones, so that those never seem later.
+  if (!known_cluster_ && position_.file.inherited == 0 && !is_of_this_disk &&
+      seen.position <= kPositionMax)
+    position_.file.own = std::max(position_.file.own, seen.position);
   if (!is_of_this_disk && position_.file.inherited == 0) return true;
   const uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited - 1;
   if (seen.position <= reached || seen.position > kPositionMax) return true;

@@ -11,6 +11,7 @@
 #include "client/admin/cluster_admin.h"
 #include "node/shard/shard.h"
 #include "node/startup/identity.h"
+#include "sim/kafka/aimed/node_strikes.h"
 #include "storage/store.h"
 
 namespace taffrail::test {
@@ -257,6 +258,51 @@ TEST_F(Directories, ThoseOfAnotherNodeOrOrderAreRefused) {
               HasSubstr("belongs to node 7"));
   EXPECT_THAT(refused_with([](NodeIdentity& i) { i.cluster = ClusterId{5, 5}; }),
               HasSubstr("belongs to cluster"));
+}
+
+struct NewFirstDisk : Directories {
+  NewFirstDisk() { w = std::make_unique<BrokerWorld>(1, 3, with_directories(2)); }
+  sim::DiskImage copy_second() {
+    return sim::copy_of(w->world.disk(machine(2), 1), w->world.stream(sim::StreamKind::kWorkload));
+  }
+  bool is_called_old(sim::DiskImage second) {
+    w->world.power_cut(machine(2));
+    w->world.disk(machine(2), 0).image() = sim::DiskImage();
+    w->world.disk(machine(2), 1).image() = std::move(second);
+    w->world.restart(machine(2));
+    w->world.run_for(5_s);
+    return !w->log_lines("are an old copy").empty();
+  }
+};
+
+TEST_F(NewFirstDisk, ACurrentDirectoryBesideItRaisesNoAlarm) {
+  w->create_topic("t", 4, 3);
+  write_everywhere("t", 4);
+  w->world.run_for(10_s);
+  EXPECT_FALSE(is_called_old(copy_second()));
+}
+
+TEST_F(NewFirstDisk, AnEarlierReplacementOfAllDisksRaisesNoAlarm) {
+  w->world.run_for(600_s);
+  EXPECT_FALSE(is_called_old(sim::DiskImage()));
+  w->world.run_for(35_s);
+  EXPECT_FALSE(is_called_old(copy_second()));
+}
+
+TEST_F(NewFirstDisk, ACopyThatLacksOneBurstOfWritesIsNoticed) {
+  w->create_topic("t", 4, 3);
+  w->world.run_for(10_s);
+  sim::DiskImage copy = copy_second();
+  write_everywhere("t", 4);
+  w->world.run_for(5_s);
+  EXPECT_TRUE(is_called_old(std::move(copy)));
+}
+
+TEST_F(NewFirstDisk, ACopyWithoutLogsIsNoticed) {
+  sim::DiskImage copy = copy_second();
+  w->create_topic("t", 4, 3);
+  w->world.run_for(5_s);
+  EXPECT_TRUE(is_called_old(std::move(copy)));
 }
 
 TEST_F(Directories, TheIdentityOfEachSaysWhichItIs) {

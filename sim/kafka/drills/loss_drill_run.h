@@ -82,6 +82,7 @@ class LossDrillRun final : public ClientActivity {
   void lost_start();
   void lagging_copy();
   void surviving_queue();
+  void unflushed_damage();
   void lost_assignment();
   void undecided_loss();
   void left_out_replica();

@@ -241,6 +241,20 @@ void LossDrillRun::surviving_queue() {
   expect(kept != nullptr && !kept->lost, "lost-queue", "a move loses a queue that had survived");
 }
 
+// Nothing is lost here. Only the leader's read for a follower meets the damage, and no segment
+// names the entry yet.
+void LossDrillRun::unflushed_damage() {
+  if (!create_topic()) return;
+  const uint32_t leader = cluster_.leader_of(key_).value();
+  const NodeId lagging = cluster_.broker((leader + 1) % 3);
+  world_.kill(lagging);
+  if (!write() || !write(70'000)) return;
+  for (const auto& [path, file] : world_.disk(cluster_.broker(leader)).image().files())
+    if (path.contains("/data/")) DiskImage::rot(*file, 1, 1, draws_, 0, 1);
+  world_.restart(lagging);
+  if (await_start() && settle()) judge_records();
+}
+
 void LossDrillRun::lost_assignment() {
   const uint32_t keeper = any_broker();
   if (!create_topic((keeper + 1) % cluster_.broker_count())) return;
@@ -610,7 +624,7 @@ void LossDrillRun::start() {
     case LossDrill::kLaggingCopy:
       return lagging_copy();
     case LossDrill::kSurvivingQueue:
-      return surviving_queue();
+      return draws_.hits(1, 3, "a data file") ? unflushed_damage() : surviving_queue();
     case LossDrill::kLostAssignment:
       return lost_assignment();
     case LossDrill::kUndecidedLoss:

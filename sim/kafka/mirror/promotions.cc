@@ -232,6 +232,7 @@ Result<> Mirroring::rejoin() {
   sites_.copied.reset();
   std::vector<admin::RejoinedTopic> topics;
   TRY(insist("rejoin", [&]() -> Result<> {
+    c_.at(standby()).prefer({});  // A new command knows nothing of lagging brokers.
     topics = TRY(admin::rejoin_mirror(c_.task, c_.at(standby()), spec(), c_.in(timeout())));
     return {};
   }));

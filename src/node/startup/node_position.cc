@@ -108,11 +108,16 @@ void Node::State::share_position() {
 }
 
 bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
-  const bool is_of_this_disk = seen.disk == identity_.replica.disk.low;
+  const bool is_of_this_disk =
+      seen.disk == identity_.replica.disk.low || (seen.disk == kForgottenDisks && known_cluster_);
   // A node whose disks are all new counts on from its old ones, so that those never seem later.
-  if (!known_cluster_ && position_.file.inherited == 0 && !is_of_this_disk &&
-      seen.position <= kPositionMax)
-    position_.file.own = std::max(position_.file.own, seen.position);
+  const bool counts_on =
+      (!known_cluster_ || position_.durable == 0) && position_.file.inherited == 0;
+  if (counts_on && !is_of_this_disk && position_.file.own < seen.position &&
+      seen.position <= kPositionMax) {
+    position_.file.own = seen.position;
+    position_.has_news = true;
+  }
   if (!is_of_this_disk && position_.file.inherited == 0) return true;
   const uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited - 1;
   if (seen.position <= reached || seen.position > kPositionMax) return true;

@@ -23,10 +23,11 @@ bool PositionFile::remember(BrokerId node, const SeenPosition& told) {
   std::vector<SeenPosition>& all = peers[node];
   const auto seen = std::ranges::find(all, told.disk, &SeenPosition::disk);
   if (seen != all.end() && seen->position >= told.position) return false;
-  if (seen != all.end())
-    all.erase(seen);
-  else if (all.size() >= kDisksMax)
-    all.erase(std::ranges::min_element(all, {}, &SeenPosition::position));
+  if (seen != all.end()) all.erase(seen);
+  if (all.size() >= kDisksMax) {
+    all[0] = {kForgottenDisks, std::max(all[0].position, all[1].position)};
+    all.erase(all.begin() + 1);
+  }
   all.push_back(told);
   return true;
 }

@@ -17,6 +17,8 @@
 namespace taffrail {
 
 inline constexpr std::string_view kPositionFile = "node.position";
+/// Stands for all disks of a node that a peer no longer tells apart.
+inline constexpr uint64_t kForgottenDisks = 0;
 
 struct PositionFile {
   uint64_t own = 0;
@@ -34,7 +36,7 @@ struct PositionFile {
   uint64_t inherited = 0;
 
   std::vector<SeenPosition> seen_of(BrokerId node) const;
-  /// Returns whether that is news. Beyond four disks of a node, the least used one is forgotten.
+  /// Returns whether that is news. Beyond four disks of a node, the oldest become kForgottenDisks.
   bool remember(BrokerId node, const SeenPosition& told);
 
   Slice encode() const;

@@ -265,9 +265,9 @@ struct NewFirstDisk : Directories {
   sim::DiskImage copy_second() {
     return sim::copy_of(w->world.disk(machine(2), 1), w->world.stream(sim::StreamKind::kWorkload));
   }
-  bool is_called_old(sim::DiskImage second) {
+  bool is_called_old(sim::DiskImage second, sim::DiskImage first = {}) {
     w->world.power_cut(machine(2));
-    w->world.disk(machine(2), 0).image() = sim::DiskImage();
+    w->world.disk(machine(2), 0).image() = std::move(first);
     w->world.disk(machine(2), 1).image() = std::move(second);
     w->world.restart(machine(2));
     w->world.run_for(5_s);
@@ -287,6 +287,15 @@ TEST_F(NewFirstDisk, AnEarlierReplacementOfAllDisksRaisesNoAlarm) {
   EXPECT_FALSE(is_called_old(sim::DiskImage()));
   w->world.run_for(35_s);
   EXPECT_FALSE(is_called_old(copy_second()));
+}
+
+TEST_F(NewFirstDisk, ManyStartsOnEmptyDisksDoNotHideAnOldCopy) {
+  sim::Stream& draws = w->world.stream(sim::StreamKind::kWorkload);
+  sim::DiskImage first = sim::copy_of(w->world.disk(machine(2), 0), draws);
+  sim::DiskImage second = copy_second();
+  w->world.run_for(100_s);
+  for (int start = 0; start < 6; ++start) EXPECT_FALSE(is_called_old(sim::DiskImage()));
+  EXPECT_TRUE(is_called_old(std::move(second), std::move(first)));
 }
 
 TEST_F(NewFirstDisk, ACopyThatLacksOneBurstOfWritesIsNoticed) {

@@ -14,13 +14,13 @@ TEST(PositionFile, KeepsItsFields) {
   EXPECT_EQ(PositionFile::decode(kFile.encode().view()).value(), kFile);
 }
 
-TEST(PositionFile, StartsOnEmptyDisksDoNotDisplaceTheDiskThatWasInUse) {
+TEST(PositionFile, ThePositionOfAForgottenDiskStays) {
   const BrokerId node(2);
   PositionFile file;
   EXPECT_TRUE(file.remember(node, {1, 500}));
   EXPECT_FALSE(file.remember(node, {1, 499}));
   for (uint64_t disk = 2; disk < 10; ++disk) EXPECT_TRUE(file.remember(node, {disk, 3}));
-  EXPECT_EQ(file.seen_of(node).front(), (SeenPosition{1, 500}));
+  EXPECT_EQ(file.seen_of(node).front(), (SeenPosition{kForgottenDisks, 500}));
   EXPECT_EQ(file.seen_of(node).back().disk, 9U);
   EXPECT_EQ(file.seen_of(node).size(), 4U);
 }

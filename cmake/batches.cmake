@@ -8,7 +8,7 @@ set(taffrail_path_sources net/[^/]*$ "storage/(checkpointer|store|log/|segment/|
   "consensus/driver/(append|caching|contacts|deadlines|driver|durable|effects|group|heartbeats|send)"
   src/base/[^/]*$ src/runtime/ src/record/ src/json/ src/partition/[^/]*$ src/partition/producers/
   "src/posix/(connection|direct_writes|disk|large_blocks|loop|net|posix_runtime|small_blocks|staging_buffer)"
-  "src/protocol/(messages_data|wire|walks|fields|frame|api)" "src/api/requests/(produce|fetch)" "src/api/(fetch_sessions|dispatch|common)"
+  "src/protocol/(messages_data|wire|walks|fields|frame|api)" "src/api/requests/(produce|fetch)" "src/api/(fetch_sessions|session_watches|dispatch|common)"
   "src/api/routing/(jobs|other_shard)" src/api/access/access src/crypto/tls_session)
 set(taffrail_hot_sources storage/ consensus/ src/base/ src/posix/ src/partition/ src/queue/ sim/world/
   "src/api/requests/share_(fetch|acknowledge)" src/api/share/ "src/cli/records/(produce|consume|record_)" src/cli/sql/result_

@@ -41,6 +41,7 @@ class ProducerIds;
 class Quotas;
 class RaftDriver;
 class RequestMeter;
+class SessionWatches;
 class ShareSessions;
 class Store;
 class Tiers;
@@ -130,6 +131,7 @@ class BrokerContext {
   virtual Jobs& jobs() = 0;
   /// Fetch sessions of this shard's connections.
   virtual FetchSessions& fetch_sessions() = 0;
+  virtual SessionWatches& session_watches() = 0;
   /// The share sessions that live on this shard (api/share/sessions.h).
   virtual ShareSessions& share_sessions() = 0;
   /// The quota buckets that live on this shard (api/access/quotas.h).

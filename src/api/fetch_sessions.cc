@@ -14,7 +14,7 @@ using protocol::FetchResponse;
 
 namespace {
 
-// Every request of a session goes through all its partitions without a pause. A fetch without a
+// A request of a session may go through all its partitions without a pause. A fetch without a
 // session is answered in turns.
 constexpr size_t kSessionPartitionsMax = 20'000;
 
@@ -23,6 +23,21 @@ bool fits_session(const FetchRequest& request) {
          std::ranges::all_of(request.topics, [](const FetchRequest::Topic& topic) {
            return handlers::bounded_topic(topic.topic).size() == topic.topic.size();
          });
+}
+
+void name_member(const FetchSessions::Member& member, FetchRequest& request) {
+  const auto& [name, topic_id, partition] = member.key;
+  if (request.topics.empty() || request.topics.back().topic != name ||
+      request.topics.back().topic_id != topic_id)
+    request.topics.push_back({std::string(name), topic_id, {}, {}});
+  request.topics.back().partitions.push_back(member.asked);
+}
+
+bool has_news(const FetchSessions::Member& member, const FetchResponse::Partition& partition) {
+  return partition.records.size_bytes() > 0 || partition.error_code != ErrorCode::kNone ||
+         member.sent_high != partition.high_watermark ||
+         member.sent_start != partition.log_start_offset ||
+         partition.preferred_read_replica != kNoBroker;
 }
 
 }  // namespace
@@ -74,20 +89,107 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
     end(id);
     return {};
   }
+  // The watches of former members go when they could outnumber the others.
+  constexpr size_t kStaleWatches = 16;
+  const bool committed_only = request.isolation_level == protocol::IsolationLevel::kReadCommitted;
+  if (std::exchange(session.committed_only, committed_only) != committed_only ||
+      session.forgotten > session.places.size() + kStaleWatches)
+    unwatch(id, session);
   request.topics.clear();
-  for (const Member& member : session.members) {
-    const auto& [name, topic_id, partition] = member.key;
-    if (request.topics.empty() || request.topics.back().topic != name ||
-        request.topics.back().topic_id != topic_id)
-      request.topics.push_back({std::string(name), topic_id, {}, {}});
-    request.topics.back().partitions.push_back(member.asked);
-  }
   return {ErrorCode::kNone, id, true};
+}
+
+void FetchSessions::name_all(const Turn& turn, FetchRequest& request) {
+  const auto it = sessions_.find(turn.session);
+  if (!turn.incremental || it == sessions_.end()) return;
+  for (const Member& member : it->second.members) name_member(member, request);
+  named_ += it->second.members.size();
+}
+
+FetchSessions::Stamp FetchSessions::name_ready(const Turn& turn, FetchRequest& request,
+                                               int64_t rules) {
+  const auto it = sessions_.find(turn.session);
+  if (it == sessions_.end()) return 0;
+  Session& session = it->second;
+  if (std::exchange(session.rules, rules) != rules)
+    for (Member& member : session.members) make_ready(session, member);
+  for (const auto& [rank, member] : session.ready) name_member(*member, request);
+  named_ += session.ready.size();
+  // An earlier request may still be waiting, and must not leave watches of its own isolation.
+  request.isolation_level = session.committed_only ? protocol::IsolationLevel::kReadCommitted
+                                                   : protocol::IsolationLevel::kReadUncommitted;
+  session.is_watched = true;
+  return session.clock;
+}
+
+FetchSessions::Verdict FetchSessions::settle(const Turn& turn, Stamp named,
+                                             const FetchResponse& answer) {
+  const auto it = sessions_.find(turn.session);
+  if (it == sessions_.end()) return Verdict::kAnswer;
+  Session& session = it->second;
+  bool answers = answer.throttle_time_ms > 0;
+  bool is_idle = true;
+  for (const auto& topic : answer.responses)
+    for (const auto& partition : topic.partitions) {
+      const auto place =
+          session.places.find(key_of(topic, partition.partition_index, session.by_id));
+      if (place == session.places.end()) continue;
+      const Member& member = *place->second;
+      // A follower may get the offset while the fetch waits.
+      const bool may_come = partition.error_code == ErrorCode::kOffsetNotAvailable;
+      if (partition.records.size_bytes() > 0 ||
+          (!may_come && (partition.error_code != ErrorCode::kNone ||
+                         partition.preferred_read_replica != kNoBroker)))
+        answers = true;
+      else if (may_come || !is_at_end(member.asked.fetch_offset, partition.high_watermark,
+                                      partition.last_stable_offset, session.committed_only))
+        is_idle = false;
+      else if (member.changed <= named && !has_news(member, partition))
+        session.ready.erase(member.rank);
+    }
+  return answers ? Verdict::kAnswer : is_idle ? Verdict::kIdle : Verdict::kUnclear;
+}
+
+Result<> FetchSessions::await_change(Task& task, const Turn& turn, Stamp named, Instant deadline) {
+  const auto it = sessions_.find(turn.session);
+  if (it == sessions_.end() || it->second.clock > named) return {};
+  const std::shared_ptr<WaitQueue> changes = it->second.changes;
+  return changes->wait(task, deadline);
+}
+
+void FetchSessions::on_change(int32_t session, const Key& key) {
+  const auto it = sessions_.find(session);
+  if (it == sessions_.end()) return;
+  const auto place = it->second.places.find(key);
+  if (place == it->second.places.end()) return;
+  make_ready(it->second, *place->second);
+  it->second.changes->notify_all();
+}
+
+void FetchSessions::for_each_idle(const std::function<void(const Member&, bool)>& visit) const {
+  for (const auto& [id, session] : sessions_)
+    for (const Member& member : session.members)
+      if (!session.ready.contains(member.rank)) visit(member, session.committed_only);
+}
+
+void FetchSessions::make_ready(Session& session, Member& member) {
+  member.changed = ++session.clock;
+  session.ready.try_emplace(member.rank, &member);
+}
+
+void FetchSessions::unwatch(int32_t id, Session& session) {
+  session.forgotten = 0;
+  if (!std::exchange(session.is_watched, false)) return;
+  unwatched_.push_back(id);
+  for (Member& member : session.members) make_ready(session, member);
+  session.changes->notify_all();
 }
 
 void FetchSessions::forget(Session& session, const Key& key) {
   const auto place = session.places.find(key);
   if (place == session.places.end()) return;
+  session.ready.erase(place->second->rank);
+  ++session.forgotten;
   session.members.erase(place->second);
   session.places.erase(place);
   --partition_count_;
@@ -106,10 +208,12 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
         std::get<0>(key) = name->first;
         place = session.places.emplace_hint(
             place, key,
-            session.members.insert(session.members.end(), {key, {}, Offset(-1), Offset(-1)}));
+            session.members.insert(session.members.end(),
+                                   {key, {}, Offset(-1), Offset(-1), ++session.clock}));
         ++partition_count_;
       }
       place->second->asked = partition;
+      make_ready(session, *place->second);
     }
 }
 
@@ -143,6 +247,8 @@ void FetchSessions::end(int32_t id) {
   if (it == sessions_.end()) return;
   CHECK(partition_count_ >= it->second.places.size(), "every session's partitions are counted");
   partition_count_ -= it->second.places.size();
+  if (it->second.is_watched) unwatched_.push_back(id);
+  it->second.changes->notify_all();
   sessions_.erase(it);
 }
 
@@ -158,17 +264,17 @@ void FetchSessions::finish(const Turn& turn, FetchResponse& answer) {
           session.places.find(key_of(topic, partition.partition_index, session.by_id));
       if (place == session.places.end()) return false;
       Member& member = *place->second;
-      const bool has_records = partition.records.size_bytes() > 0;
       const bool failed = partition.error_code != ErrorCode::kNone;
-      const bool news = has_records || failed || member.sent_high != partition.high_watermark ||
-                        member.sent_start != partition.log_start_offset ||
-                        partition.preferred_read_replica != kNoBroker;
+      const bool news = has_news(member, partition);
       // After an error the next response must include the partition again.
       member.sent_high = failed ? Offset(-1) : partition.high_watermark;
       member.sent_start = partition.log_start_offset;
       // A partition that was served goes last, so that it cannot starve the others.
-      if (has_records)
+      if (partition.records.size_bytes() > 0) {
         session.members.splice(session.members.end(), session.members, place->second);
+        session.ready.erase(std::exchange(member.rank, ++session.clock));
+      }
+      if (news) make_ready(session, member);
       return turn.incremental && !news;
     });
   if (turn.incremental)

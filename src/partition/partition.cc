@@ -276,14 +276,28 @@ bool Partition::leads_with_all_applied() const {
 void Partition::watch(FetchWatch& watch) { state_->watches.push_back(&watch); }
 void Partition::unwatch(FetchWatch& watch) { std::erase(state_->watches, &watch); }
 
+void Partition::watch_once(std::weak_ptr<ChangeWatch> watch) {
+  auto& all = state_->change_watches;
+  if (all.size() == all.capacity())
+    std::erase_if(all, [](const auto& one) { return one.expired(); });
+  all.push_back(std::move(watch));
+}
+
 void PartitionState::wake_watches() {
-  for (FetchWatch* watch : watches) watch->wake();
+  wake_watches(false);
+  wake_watches(true);
   log_start.wake_waiters();
 }
 
 void PartitionState::wake_watches(bool committed_only) {
   for (FetchWatch* watch : watches)
     if (watch->committed_only() == committed_only) watch->wake();
+  std::erase_if(change_watches, [committed_only](const std::weak_ptr<ChangeWatch>& one) {
+    const std::shared_ptr<ChangeWatch> watch = one.lock();
+    if (watch && watch->committed_only() != committed_only) return false;
+    if (watch) watch->on_change();
+    return true;
+  });
 }
 
 void PartitionState::leadership_changed() {

@@ -112,6 +112,19 @@ class FetchWatch {
   WaitQueue queue_;
 };
 
+/// Hears once of the next event that would wake a FetchWatch.
+class ChangeWatch {
+ public:
+  explicit ChangeWatch(bool committed_only) : committed_only_(committed_only) {}
+  virtual ~ChangeWatch() = default;
+  bool committed_only() const { return committed_only_; }
+  /// It must not wait, or call the partition.
+  virtual void on_change() = 0;
+
+ private:
+  bool committed_only_;
+};
+
 class Mirroring;
 class Queues;
 class ScanBudget;
@@ -231,6 +244,8 @@ class Partition {
   ByteCount readable_bytes(Offset from, bool committed_only = false) const;
   void watch(FetchWatch& watch);
   void unwatch(FetchWatch& watch);
+  /// A watch that is destroyed before the change hears nothing.
+  void watch_once(std::weak_ptr<ChangeWatch> watch);
 
   /// The state of share groups in this partition (partition/queues/queues.h).
   Queues& queues() const;

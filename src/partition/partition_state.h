@@ -161,6 +161,7 @@ struct PartitionState : GroupEvents {
 
   Offset committed_offset;  ///< The high watermark at the last on_commit().
   std::vector<FetchWatch*> watches;
+  std::vector<std::weak_ptr<ChangeWatch>> change_watches;
 
   /// Held by every call that waits on behalf of a request: the partition outlives its callers.
   struct Use {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/shard/shard.h"
 #include "node/startup/lineage.h"
 #include "partition/partition.h"
 #include "sim/kafka/checkers/on_medium.h"
@@ -18,6 +19,27 @@ Duration time_to_notice(const SimCluster& cluster, uint32_t broker, const Partit
     return one.replica == replica.self() && one.match > replica.log().last().index;
   });
   return has_lost_entries ? 1_s + leader.options().append_timeout : 1_s;
+}
+
+// I-N5: a full visit would find nothing in the partitions that a session skips. The news of another
+// shard's partition may still be on its way, so only the readers' progress judges those.
+std::optional<Violation> check_idle_partitions(BrokerShard& shard) {
+  std::optional<Violation> found;
+  shard.fetch_sessions().for_each_idle([&](const FetchSessions::Member& member, bool committed) {
+    const auto& [name, id, index] = member.key;
+    const ClusterImage& image = shard.controller().image();
+    const TopicRecord* topic = name.empty() ? image.find_topic(id) : image.find_topic(name);
+    const Partition* replica = topic ? shard.find_partition({topic->id, index}) : nullptr;
+    if (replica == nullptr || !replica->is_leader()) return;
+    const ReadView view = replica->view();
+    if (!is_at_end(member.asked.fetch_offset, view.high_watermark, view.last_stable, committed))
+      found = violated("I-N5 fetch sessions",
+                       "a session skips {} at offset {}, although there are records up to {}",
+                       replica->key().text(), member.asked.fetch_offset.value,
+                       (committed ? view.last_stable : view.high_watermark).value)
+                  .about(subject::log(replica->key().text()));
+  });
+  return found;
 }
 
 }  // namespace
@@ -47,6 +69,8 @@ std::optional<Violation> ClusterWatch::check_now() {
       return violated("replica-on-controller",
                       "node {} is a controller only, and has a replica of {}", i + 1,
                       cluster_.node(i)->partitions().front()->key().text());
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      if (auto wrong = check_idle_partitions(*shard)) return wrong;
     for (const Partition* partition : cluster_.node(i)->partitions())
       if (partition->is_leader() && partition->group() != nullptr)
         committed_[partition->key()] = partition->group()->commit();

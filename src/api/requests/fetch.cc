@@ -1,6 +1,7 @@
 // Fetch: what is there is answered at once if it is enough; otherwise the request watches its
 // partitions until it is, or until its time is over. Its session (fetch_sessions.h) completes the
-// request before that, and shortens the answer.
+// request before that, and shortens the answer. If any record is enough, the session does the
+// waiting, and the fetch visits only the partitions that have changed.
 //
 // Where replica.selector.class says so, a leader sends a consumer that names its rack to a replica
 // there, and replicas that do not lead answer consumers up to what they know to be committed
@@ -18,6 +19,7 @@
 #include "api/routing/on_partitions.h"
 #include "api/routing/pace.h"
 #include "api/serve.h"
+#include "api/session_watches.h"
 #include "api/tier/restoring.h"
 #include "base/check.h"
 #include "base/internal_topics.h"
@@ -56,6 +58,9 @@ class Fetch {
         nudge_(request.nudge),
         message_(std::move(message)),
         watch_(committed_only()) {
+    if (is_round())
+      session_watch_ = broker_.session_watches().of(broker_, ShardId(message_.session_epoch),
+                                                    message_.session_id);
     if (nudge_ == nullptr) return;
     CHECK(nudge_->waiting == nullptr, "a nudge is for one fetch");
     nudge_->waiting = &watch_;
@@ -86,6 +91,8 @@ class Fetch {
   bool watch(Pace& pace);
   void unwatch(Pace& pace);
   const FetchRequest& message() const { return message_; }
+  /// A round of fetch_changes() never waits. It has the session's shard in place of an epoch.
+  bool is_round() const { return message_.session_id != 0; }
 
  private:
   bool committed_only() const {
@@ -131,6 +138,7 @@ class Fetch {
   FetchRequest message_;
   FetchWatch watch_;
   std::set<PartitionKey> watched_;  ///< A request may name a partition many times.
+  std::weak_ptr<SessionWatch> session_watch_;
   Readable readable_;
   std::optional<Instant> doubted_at_;  ///< When the first offset beyond a log's end was met.
   bool only_loads_ = false;
@@ -399,6 +407,10 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
     if (partition.fetch_offset > view.log_end) out.preferred_read_replica = found.replica->leader();
     return;
   }
+  if (is_at_end(partition.fetch_offset, view.high_watermark, view.last_stable, committed_only()))
+    if (const std::shared_ptr<SessionWatch> watch = session_watch_.lock())
+      watch->arm(*found.replica, version_ >= 13 ? std::string_view() : topic.topic,
+                 committed_only());
   const ByteCount max =
       std::min(left, static_cast<ByteCount>(std::max(partition.partition_max_bytes, 0)));
   // The first batch comes whatever its size is, so a large one has to get its memory first.
@@ -506,7 +518,7 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
   return Outcome<FetchResponse>::later(
       [&broker, deadline, fetch = std::move(fetch)](Task& task) mutable {
         Pace pace(task);
-        bool may_wait = true;
+        bool may_wait = !fetch->is_round();
         const Instant began = broker.runtime().now();
         const auto until = [&] { return fetch->waits_until(began, deadline); };
         while (!fetch->is_enough(pace) && may_wait && broker.runtime().now() < until()) {
@@ -560,6 +572,68 @@ void share_bytes(FetchRequest& piece, size_t pieces) {
       share(std::clamp<int64_t>(piece.max_bytes, 0, static_cast<int64_t>(kFetchAnswerMax)));
 }
 
+Outcome<FetchResponse> fetch_all(const Request& request, FetchRequest&& message) {
+  return in_pieces(request, std::move(message), &fetch_records,
+                   {.fit = share_bytes, .first_is_enough = true});
+}
+
+// Visits the ready partitions of a session in rounds, until one has records. `head` names none.
+// `last` keeps the memory that is reserved for the response.
+std::optional<FetchResponse> fetch_changes(Task& task, const Request& request,
+                                           const FetchSessions::Turn& turn,
+                                           const FetchRequest& head, Instant deadline,
+                                           Outcome<FetchResponse>::Later& last) {
+  BrokerContext& broker = request.broker;
+  FetchSessions& sessions = broker.fetch_sessions();
+  const auto finish = [&](Outcome<FetchResponse> outcome) {
+    last = std::move(outcome.finish);
+    return last ? last(task) : std::move(outcome.now);
+  };
+  for (;;) {
+    FetchRequest round = head;
+    round.session_id = turn.session;
+    round.session_epoch = static_cast<int32_t>(broker.runtime().shard().value);
+    const FetchSessions::Stamp named =
+        sessions.name_ready(turn, round, broker.controller().image().rules_revision());
+    const size_t steps = partitions_in(round);
+    std::optional<FetchResponse> answer =
+        steps == 0
+            ? FetchResponse{}
+            : finish(in_pieces(request, std::move(round), &fetch_records, {.fit = share_bytes}));
+    if (!answer) return answer;
+    Pace(task).step(steps);
+    const FetchSessions::Verdict verdict = sessions.settle(turn, named, *answer);
+    if (verdict == FetchSessions::Verdict::kAnswer) return answer;
+    last = nullptr;
+    const Duration left = deadline - broker.runtime().now();
+    if (verdict == FetchSessions::Verdict::kUnclear) {
+      FetchRequest whole = head;
+      whole.max_wait_ms = static_cast<int32_t>(std::max<int64_t>((left + 999_us).ms(), 0));
+      sessions.name_all(turn, whole);
+      return finish(fetch_all(request, std::move(whole)));
+    }
+    if (head.min_bytes < 1 || left <= Duration{} ||
+        !sessions.await_change(task, turn, named, deadline))
+      return answer;
+  }
+}
+
+Outcome<FetchResponse> fetch_in_turn(Task& task, const Request& request,
+                                     const FetchSessions::Turn& turn, FetchRequest&& message) {
+  if (turn.incremental && message.min_bytes <= 1) {
+    const Instant deadline = deadline_in(request.broker.runtime(), message.max_wait_ms);
+    return Outcome<FetchResponse>::later(
+        [request, turn, deadline, head = std::move(message),
+         last = Outcome<FetchResponse>::Later()](Task& finisher) mutable {
+          return fetch_changes(finisher, request, turn, head, deadline, last);
+        });
+  }
+  request.broker.fetch_sessions().name_all(turn, message);
+  // A session goes through all its partitions at once, so a large one gets turns of its own.
+  if (turn.session != 0) Pace(task).step(partitions_in(message));
+  return fetch_all(request, std::move(message));
+}
+
 Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest& message) {
   if (const auto most = static_cast<int32_t>(request.broker.config().server.fetch_bytes_max);
       message.max_bytes > most) {
@@ -571,16 +645,13 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest& m
   const FetchSessions::Turn turn =
       sessions.begin(message, request.version, request.broker.runtime().now(),
                      Access(request.broker, request.connection, "Fetch").principal());
+  drop_useless_watches(request.broker);
   if (turn.refused != ErrorCode::kNone) {
     FetchResponse refused;
     refused.error_code = turn.refused;
     return refused;
   }
-  // A session goes through all its partitions at once, so a large one gets turns of its own.
-  const size_t steps = turn.session == 0 ? 0 : partitions_in(message);
-  Pace(task).step(steps);
-  Outcome<FetchResponse> outcome = in_pieces(request, std::move(message), &fetch_records,
-                                             {.fit = share_bytes, .first_is_enough = true});
+  Outcome<FetchResponse> outcome = fetch_in_turn(task, request, turn, std::move(message));
   if (has_quota && outcome.finish)
     outcome = Outcome<FetchResponse>::later(
         [request, opens_session = turn.session != 0 && !turn.incremental,
@@ -595,10 +666,13 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest& m
   auto& later = outcome.finish;
   if (!later) return outcome;
   return Outcome<FetchResponse>::later(
-      [&sessions, turn, steps, whole = std::move(later)](Task& finisher) mutable {
+      [&sessions, turn, whole = std::move(later)](Task& finisher) mutable {
         std::optional<FetchResponse> answer = whole(finisher);
+        if (!answer) return answer;
+        size_t steps = 0;
+        for (const auto& topic : answer->responses) steps += topic.partitions.size();
         Pace(finisher).step(steps);
-        if (answer) sessions.finish(turn, *answer);
+        sessions.finish(turn, *answer);
         return answer;
       });
 }

@@ -73,12 +73,19 @@ FetchResponse answering(const FetchRequest& request, const std::vector<Truth>& t
   return answer;
 }
 
+FetchSessions::Turn begin_whole(FetchSessions& sessions, FetchRequest& request, int16_t version,
+                                Instant now) {
+  const FetchSessions::Turn turn = sessions.begin(request, version, now);
+  sessions.name_all(turn, request);
+  return turn;
+}
+
 TEST(FetchSessions, AreOpenedGoOnAndEnd) {
   CounterRandom random(1);
   FetchSessions sessions(random, {});
   const std::vector<Truth> truth(4);
   FetchRequest request = asking({0, 1, 2});
-  const auto opened = sessions.begin(request, kByName, kNow);
+  const auto opened = begin_whole(sessions, request, kByName, kNow);
   ASSERT_GT(opened.session, 0);
   FetchResponse answer = answering(request, truth);
   sessions.finish(opened, answer);
@@ -88,7 +95,7 @@ TEST(FetchSessions, AreOpenedGoOnAndEnd) {
 
   // Nothing new is asked, and nothing new is told.
   request = asking({}, opened.session, 1);
-  auto turn = sessions.begin(request, kByName, kNow);
+  auto turn = begin_whole(sessions, request, kByName, kNow);
   EXPECT_EQ(named(request.topics), (std::vector<int32_t>{0, 1, 2}));
   answer = answering(request, truth);
   sessions.finish(turn, answer);
@@ -99,7 +106,7 @@ TEST(FetchSessions, AreOpenedGoOnAndEnd) {
   request = asking({3}, opened.session, 2);
   request.topics[0].partitions[0].current_leader_epoch = 7;
   request.forgotten_topics_data.push_back({"t", {}, {0}, {}});
-  turn = sessions.begin(request, kByName, kNow);
+  turn = begin_whole(sessions, request, kByName, kNow);
   EXPECT_EQ(named(request.topics), (std::vector<int32_t>{1, 2, 3}));
   EXPECT_EQ(request.topics[0].partitions[2].current_leader_epoch, 7)
       << "as it was asked (KAFKA-9338)";
@@ -109,14 +116,17 @@ TEST(FetchSessions, AreOpenedGoOnAndEnd) {
   EXPECT_EQ(named(answer.responses), (std::vector<int32_t>{3}));
 
   request = asking({}, opened.session, 2);
-  EXPECT_EQ(sessions.begin(request, kByName, kNow).refused, ErrorCode::kInvalidFetchSessionEpoch);
+  EXPECT_EQ(begin_whole(sessions, request, kByName, kNow).refused,
+            ErrorCode::kInvalidFetchSessionEpoch);
   request = asking({}, opened.session, 3);
-  EXPECT_EQ(sessions.begin(request, kById, kNow).refused, ErrorCode::kFetchSessionTopicIdError);
+  EXPECT_EQ(begin_whole(sessions, request, kById, kNow).refused,
+            ErrorCode::kFetchSessionTopicIdError);
   request = asking({}, opened.session + 1, 3);
-  EXPECT_EQ(sessions.begin(request, kByName, kNow).refused, ErrorCode::kFetchSessionIdNotFound);
+  EXPECT_EQ(begin_whole(sessions, request, kByName, kNow).refused,
+            ErrorCode::kFetchSessionIdNotFound);
 
   request = asking({1}, opened.session, -1);
-  EXPECT_EQ(sessions.begin(request, kByName, kNow).session, 0);
+  EXPECT_EQ(begin_whole(sessions, request, kByName, kNow).session, 0);
   EXPECT_EQ(named(request.topics), (std::vector<int32_t>{1}))
       << "a whole request without a session";
   EXPECT_EQ(sessions.size(), 0u);
@@ -127,10 +137,10 @@ TEST(FetchSessions, OneThatAsksForNothingIsOver) {
   CounterRandom random(1);
   FetchSessions sessions(random, {});
   FetchRequest request = asking({0});
-  const int32_t id = sessions.begin(request, kByName, kNow).session;
+  const int32_t id = begin_whole(sessions, request, kByName, kNow).session;
   request = asking({}, id, 1);
   request.forgotten_topics_data.push_back({"t", {}, {0}, {}});
-  EXPECT_EQ(sessions.begin(request, kByName, kNow).session, 0);
+  EXPECT_EQ(begin_whole(sessions, request, kByName, kNow).session, 0);
   EXPECT_EQ(sessions.size(), 0u);
 }
 
@@ -139,11 +149,11 @@ TEST(FetchSessions, AnErrorIsToldEachTimeAndItsEndAsWell) {
   FetchSessions sessions(random, {});
   std::vector<Truth> truth(1);
   FetchRequest request = asking({0});
-  const int32_t id = sessions.begin(request, kByName, kNow).session;
+  const int32_t id = begin_whole(sessions, request, kByName, kNow).session;
   int32_t epoch = 1;
   const auto told = [&] {
     request = asking({}, id, epoch++);
-    const auto turn = sessions.begin(request, kByName, kNow);
+    const auto turn = begin_whole(sessions, request, kByName, kNow);
     FetchResponse answer = answering(request, truth);
     sessions.finish(turn, answer);
     return named(answer.responses).size();
@@ -163,11 +173,11 @@ TEST(FetchSessions, AServedPartitionMovesToTheBack) {
   FetchSessions sessions(random, {});
   const std::vector<Truth> truth(3);
   FetchRequest request = asking({0, 1, 2});
-  const auto turn = sessions.begin(request, kByName, kNow);
+  const auto turn = begin_whole(sessions, request, kByName, kNow);
   FetchResponse answer = answering(request, truth, {0});
   sessions.finish(turn, answer);
   request = asking({}, turn.session, 1);
-  sessions.begin(request, kByName, kNow);
+  begin_whole(sessions, request, kByName, kNow);
   EXPECT_EQ(named(request.topics), (std::vector<int32_t>{1, 2, 0}));
 }
 
@@ -176,7 +186,7 @@ TEST(FetchSessions, AreBoundedInNumberAndInPartitions) {
   FetchSessions sessions(random, {.sessions = 2, .partitions = 5, .idle = 10_s});
   const auto open = [&](std::vector<int32_t> partitions, Instant at) {
     FetchRequest request = asking(std::move(partitions));
-    return sessions.begin(request, kByName, at).session;
+    return begin_whole(sessions, request, kByName, at).session;
   };
   const int32_t first = open({0, 1}, kNow);
   EXPECT_NE(first, 0);
@@ -185,7 +195,7 @@ TEST(FetchSessions, AreBoundedInNumberAndInPartitions) {
   EXPECT_EQ(open({0}, kNow + 9_s), 0) << "two sessions, neither of them idle";
   EXPECT_NE(open({0}, kNow + 11_s), 0) << "the oldest made space";
   FetchRequest request = asking({}, first, 1);
-  EXPECT_EQ(sessions.begin(request, kByName, kNow + 11_s).refused,
+  EXPECT_EQ(begin_whole(sessions, request, kByName, kNow + 11_s).refused,
             ErrorCode::kFetchSessionIdNotFound);
 }
 
@@ -199,7 +209,7 @@ RC_GTEST_PROP(FetchSessionsProp, AClientKnowsWhatWholeAnswersWouldTell, ()) {
   std::map<int32_t, Truth> known;
   std::set<int32_t> wanted{0, 1, 2};
   FetchRequest request = asking({wanted.begin(), wanted.end()});
-  auto turn = sessions.begin(request, kByName, kNow);
+  auto turn = begin_whole(sessions, request, kByName, kNow);
   RC_ASSERT(turn.session != 0);
   int32_t epoch = 1;
   for (int step = 0; step < 40; ++step) {
@@ -228,7 +238,7 @@ RC_GTEST_PROP(FetchSessionsProp, AClientKnowsWhatWholeAnswersWouldTell, ()) {
       wanted.erase(chosen);
       request.forgotten_topics_data.push_back({"t", {}, {chosen}, {}});
     }
-    turn = sessions.begin(request, kByName, kNow);
+    turn = begin_whole(sessions, request, kByName, kNow);
     RC_ASSERT(turn.incremental);
   }
 }

@@ -7,10 +7,12 @@
 #include <map>
 
 #include "api/fetch_sessions.h"
+#include "api/session_watches.h"
 #include "broker/support/broker_world.h"
 #include "client/admin/admin.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
+#include "node/shard/shard.h"
 
 namespace taffrail::test {
 namespace {
@@ -107,6 +109,40 @@ TEST(FetchSessionsOfAClient, HoldWhatItReadsAndNothingElse) {
     EXPECT_THAT(r.values[2], ElementsAre("a", "b"));
     EXPECT_THAT(r.values[3], ElementsAre("c"));
   });
+}
+
+TEST(FetchSessionsOfAClient, VisitOnlyThePartitionsThatChange) {
+  for (const uint32_t shards : {1U, 3U}) {
+    NodeConfig config = small_config();
+    config.shards = shards;
+    BrokerWorld w(1, 1, config);
+    w.create_topic("t", 600);
+    const auto sum = [&](const std::function<uint64_t(BrokerShard&)>& count) {
+      uint64_t all = 0;
+      for (BrokerShard* shard : w.cluster.node(0)->shards()) all += count(*shard);
+      return all;
+    };
+    const auto visits = [](BrokerShard& shard) { return shard.fetch_sessions().named(); };
+    const auto watches = [](BrokerShard& shard) { return shard.session_watches().size(); };
+    run(w, [&](Reading& r) {
+      for (int32_t p = 0; p < 600; ++p) r.consumer.assign({"t", p}, StartAt::start());
+      for (int polls = 0; polls < 3; ++polls) r.poll(1_s);
+      const uint64_t before = sum(visits);
+      for (int32_t p = 0; p < 10; ++p) {
+        r.produce("t", p * 60, "a");
+        const Instant produced = r.runtime.now();
+        r.read(1);
+        EXPECT_LT((r.runtime.now() - produced).ms(), 50);
+        r.poll(1_s);
+      }
+      // One visit reads the record, and one finds the end.
+      EXPECT_EQ(sum(visits) - before, 20U) << shards;
+      EXPECT_EQ(sum(watches), shards);
+      for (int32_t p = 1; p < 600; ++p) r.consumer.unassign({"t", p});
+      for (int polls = 0; polls < 3; ++polls) r.poll(1_s);
+      EXPECT_EQ(sum(watches), 1U) << "the watches of the other partitions are dropped";
+    });
+  }
 }
 
 TEST(FetchSessionsOfAClient, GoWithTheBrokerAndAreOpenedAnew) {

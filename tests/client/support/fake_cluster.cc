@@ -306,6 +306,7 @@ class FakeBroker final : public RequestHandler {
       sessions_ = std::make_unique<FetchSessions>(runtime_.random(), FetchSessions::Limits{});
     protocol::FetchResponse response;
     const auto turn = sessions_->begin(asked, request.header.request_api_version, runtime_.now());
+    sessions_->name_all(turn, asked);
     response.error_code = turn.refused;
     if (turn.refused != ErrorCode::kNone) return answer(request, response);
     bool any = false;

@@ -96,7 +96,13 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
       session.forgotten > session.places.size() + kStaleWatches)
     unwatch(id, session);
   request.topics.clear();
-  return {ErrorCode::kNone, id, true};
+  session.changes->notify_all();  // An earlier request that still waits is over.
+  return {ErrorCode::kNone, id, true, session.epoch};
+}
+
+FetchSessions::Session* FetchSessions::find_current(const Turn& turn) {
+  const auto it = sessions_.find(turn.session);
+  return it != sessions_.end() && it->second.epoch == turn.next_epoch ? &it->second : nullptr;
 }
 
 void FetchSessions::name_all(const Turn& turn, FetchRequest& request) {
@@ -108,25 +114,22 @@ void FetchSessions::name_all(const Turn& turn, FetchRequest& request) {
 
 FetchSessions::Stamp FetchSessions::name_ready(const Turn& turn, FetchRequest& request,
                                                int64_t rules) {
-  const auto it = sessions_.find(turn.session);
-  if (it == sessions_.end()) return 0;
-  Session& session = it->second;
+  Session* current = find_current(turn);
+  if (current == nullptr) return 0;
+  Session& session = *current;
   if (std::exchange(session.rules, rules) != rules)
     for (Member& member : session.members) make_ready(session, member);
   for (const auto& [rank, member] : session.ready) name_member(*member, request);
   named_ += session.ready.size();
-  // An earlier request may still be waiting, and must not leave watches of its own isolation.
-  request.isolation_level = session.committed_only ? protocol::IsolationLevel::kReadCommitted
-                                                   : protocol::IsolationLevel::kReadUncommitted;
   session.is_watched = true;
   return session.clock;
 }
 
 FetchSessions::Verdict FetchSessions::settle(const Turn& turn, Stamp named,
                                              const FetchResponse& answer) {
-  const auto it = sessions_.find(turn.session);
-  if (it == sessions_.end()) return Verdict::kAnswer;
-  Session& session = it->second;
+  Session* current = find_current(turn);
+  if (current == nullptr) return Verdict::kAnswer;
+  Session& session = *current;
   bool answers = answer.throttle_time_ms > 0;
   bool is_idle = true;
   for (const auto& topic : answer.responses)
@@ -151,9 +154,9 @@ FetchSessions::Verdict FetchSessions::settle(const Turn& turn, Stamp named,
 }
 
 Result<> FetchSessions::await_change(Task& task, const Turn& turn, Stamp named, Instant deadline) {
-  const auto it = sessions_.find(turn.session);
-  if (it == sessions_.end() || it->second.clock > named) return {};
-  const std::shared_ptr<WaitQueue> changes = it->second.changes;
+  const Session* session = find_current(turn);
+  if (session == nullptr || session->clock > named) return {};
+  const std::shared_ptr<WaitQueue> changes = session->changes;
   return changes->wait(task, deadline);
 }
 
@@ -182,7 +185,6 @@ void FetchSessions::unwatch(int32_t id, Session& session) {
   if (!std::exchange(session.is_watched, false)) return;
   unwatched_.push_back(id);
   for (Member& member : session.members) make_ready(session, member);
-  session.changes->notify_all();
 }
 
 void FetchSessions::forget(Session& session, const Key& key) {

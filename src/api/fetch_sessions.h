@@ -46,6 +46,7 @@ class FetchSessions {
     protocol::ErrorCode refused = protocol::ErrorCode::kNone;  ///< If set, the whole response.
     int32_t session = 0;                                       ///< 0: none.
     bool incremental = false;
+    int32_t next_epoch = 0;
   };
   /// Takes the changes that an incremental `request` names into its session.
   /// Refuses: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
@@ -75,8 +76,8 @@ class FetchSessions {
   /// Judges the response to what name_ready() has named at `named`. The partitions without news
   /// cease to be ready, unless they have changed since then.
   Verdict settle(const Turn& turn, Stamp named, const protocol::FetchResponse& answer);
-  /// Waits until the session has ended, or a partition has changed after `named`.
-  /// Errors: kTimedOut, kCancelled.
+  /// Waits until the session has ended or begun another turn, or a partition has changed after
+  /// `named`. Errors: kTimedOut, kCancelled.
   Result<> await_change(Task& task, const Turn& turn, Stamp named, Instant deadline);
   /// In a session, the name points into Session::names. Either the name or the id is set.
   using Key = std::tuple<std::string_view, TopicId, int32_t>;
@@ -120,6 +121,8 @@ class FetchSessions {
   };
 
   static Key key_of(const auto& topic, int32_t partition, bool by_id);
+  /// Null if the session has ended, or has gone on to a later request.
+  Session* find_current(const Turn& turn);
   static void make_ready(Session& session, Member& member);
   void unwatch(int32_t id, Session& session);
   void end(int32_t id);

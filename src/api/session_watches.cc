@@ -1,5 +1,6 @@
 #include "api/session_watches.h"
 
+#include <algorithm>
 #include <string>
 
 #include "api/context.h"
@@ -35,6 +36,11 @@ class SessionWatch::One final : public ChangeWatch {
 };
 
 void SessionWatch::arm(Partition& replica, std::string_view name, bool committed_only) {
+  // A session by name meets a new key whenever its topic is created again.
+  if (partitions_.size() > 2 * kept_) {
+    std::erase_if(partitions_, [](const auto& one) { return !one.second->is_armed; });
+    kept_ = std::max(kept_, partitions_.size());
+  }
   std::shared_ptr<One>& one = partitions_[replica.key()];
   if (!one) one = std::make_shared<One>(*this, replica.key(), name, committed_only);
   if (!std::exchange(one->is_armed, true)) replica.watch_once(one);

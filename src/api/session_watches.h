@@ -29,6 +29,7 @@ class SessionWatch {
   ShardId home_;
   int32_t session_;
   std::map<PartitionKey, std::shared_ptr<One>> partitions_;
+  size_t kept_ = 16;  ///< The most watches that were armed when others were removed.
 };
 
 class SessionWatches {

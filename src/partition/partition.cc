@@ -281,6 +281,7 @@ void Partition::watch_once(std::weak_ptr<ChangeWatch> watch) {
   if (all.size() == all.capacity())
     std::erase_if(all, [](const auto& one) { return one.expired(); });
   all.push_back(std::move(watch));
+  if (state_->stopping) state_->wake_watches();
 }
 
 void PartitionState::wake_watches() {

@@ -138,6 +138,7 @@ void Snapshots::adopt_tables(SavedState state) {
   p_.log.set_committed(state.last.index);
   state_missing_ = false;
   p_.applier.wake();
+  p_.wake_watches();
   note_table(kNoteLoadProducers, p_, "loads");
 }
 

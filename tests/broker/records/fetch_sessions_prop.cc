@@ -181,6 +181,22 @@ TEST(FetchSessions, AServedPartitionMovesToTheBack) {
   EXPECT_EQ(named(request.topics), (std::vector<int32_t>{1, 2, 0}));
 }
 
+TEST(FetchSessions, ARequestThatStillWaitsGetsNothingOfTheNextOne) {
+  CounterRandom random(1);
+  FetchSessions sessions(random, {});
+  FetchRequest opening = asking({0});
+  const int32_t id = sessions.begin(opening, kByName, kNow).session;
+  FetchRequest first = asking({}, id, 1);
+  FetchRequest second = asking({1}, id, 2);
+  const auto earlier = sessions.begin(first, kByName, kNow);
+  const auto later = sessions.begin(second, kByName, kNow);
+  const FetchSessions::Stamp stamp = sessions.name_ready(earlier, first, 0);
+  EXPECT_TRUE(first.topics.empty());
+  EXPECT_EQ(sessions.settle(earlier, stamp, {}), FetchSessions::Verdict::kAnswer);
+  sessions.name_ready(later, second, 0);
+  EXPECT_EQ(named(second.topics), (std::vector<int32_t>{0, 1}));
+}
+
 TEST(FetchSessions, AreBoundedInNumberAndInPartitions) {
   CounterRandom random(1);
   FetchSessions sessions(random, {.sessions = 2, .partitions = 5, .idle = 10_s});

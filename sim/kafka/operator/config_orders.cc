@@ -57,6 +57,19 @@ std::string owner_of_configs(const ConfigChanges& changes) {
          changes.resource_name;
 }
 
+// Whether all other brokers are retired, and this one shares a partition with them.
+bool is_last_to_lead(const ClusterImage& image, const std::string& broker) {
+  const auto is_it = [&](BrokerId id) { return std::to_string(id.value) == broker; };
+  for (const auto& [id, record] : image.brokers())
+    if (takes_replicas(image, id) != is_it(id)) return false;
+  for (const auto& [id, topic] : image.topics())
+    for (const PartitionRecord& partition : topic.partitions)
+      if (partition.replicas.size() > 1 &&
+          std::ranges::any_of(partition.replicas, is_it, &ReplicaId::node))
+        return true;
+  return false;
+}
+
 void model_configs(Ruling& r, const ConfigChanges& changes, bool replaces) {
   const std::string owner = owner_of_configs(changes);
   if (changes.resource_type == ConfigResourceType::kTopic)
@@ -72,6 +85,8 @@ void model_configs(Ruling& r, const ConfigChanges& changes, bool replaces) {
     if (operation == AlterConfigOp::kDelete) {
       r.facts.erase(fact);
     } else if (operation == AlterConfigOp::kSet) {
+      r.refuse_if(name == kRetireConfig && is_last_to_lead(r.image, changes.resource_name),
+                  ErrorCode::kInvalidRequest);
       r.facts[fact] = *value;
     } else {
       // Only cleanup.policy is changed as a list.

@@ -166,7 +166,12 @@ void SimulatedOperator::set_for_a_while(Client& c, const Fault& fault, const std
 std::optional<Violation> SimulatedOperator::look() {
   for (Temporary& set : temporary_) {
     const auto is_set = [this, &set] {
-      return image().settings().configs_of(set.broker).contains(set.name);
+      // The recorded states may include entries that the metadata has lost.
+      const std::optional<uint32_t> leader = cluster_.leader_of(kMetadataPartition);
+      const ClusterImage& now = leader && cluster_.serving(*leader)
+                                    ? cluster_.node(*leader)->context().controller().image()
+                                    : image();
+      return now.settings().configs_of(set.broker).contains(set.name);
     };
     if (world_.now() < set.until || !is_set() || std::exchange(set.is_being_removed, true))
       continue;

@@ -52,6 +52,7 @@ Branch Branch::cut(LogIndex from) const {
   next.entries.erase(next.entries.lower_bound(from), next.entries.end());
   std::erase_if(next.items, [&](const auto& one) { return one.second.index >= from; });
   next.start = next.end = next.dropped = Offset(0);
+  next.lost_commands.erase(next.lost_commands.lower_bound(from), next.lost_commands.end());
   next.table = {};
   next.state = {};
   for (const auto& [index, entry] : next.entries) {
@@ -98,8 +99,16 @@ void Branch::apply(const PartitionCommand& command) {
   if (command.kind == Kind::kSetLogStart) start = std::max(start, command.start);
   if (command.kind == Kind::kMirror) state = *command.mirror;
   if (command.kind == Kind::kTier) table = *command.tier;
-  may_lack_table &= command.kind != Kind::kTier;
   local_start = std::max(local_start, table.local_start);
+}
+
+bool Branch::may_lack_table() const {
+  if (lost_commands.empty()) return false;
+  for (auto it = entries.rbegin(); it != entries.rend(); ++it)
+    if (it->second.meta.kind == EntryKind::kCommand &&
+        PartitionCommand::decode(it->second.payload).value().kind == PartitionCommand::Kind::kTier)
+      return lost_commands.contains(it->first);
+  return false;
 }
 
 const Item* Branch::find(Offset offset) const {

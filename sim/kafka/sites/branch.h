@@ -68,7 +68,7 @@ struct Branch {
   Offset forget_below;
   Offset local_start;  ///< The highest that any table has had.
   TierState table;
-  bool may_lack_table = false;  ///< A hole may have taken the entry that stated it.
+  std::set<LogIndex> lost_commands;  ///< Holes have taken them.
   MirrorState state;
 
   // The judges' notes.
@@ -88,6 +88,8 @@ struct Branch {
   /// The same for the expiry of a producer, which counts if it has no item after that entry.
   std::vector<Offset> forget(ProducerId producer, LogIndex last);
   void apply(const PartitionCommand& command);
+  /// Whether a hole has taken the last entry that stated the table.
+  bool may_lack_table() const;
 
   const Item* find(Offset offset) const;
   const Item* find(const Place& place) const;

@@ -136,7 +136,8 @@ void History::see_hole(const PartitionKey& key, const Hole& hole) {
   Branch& now = log(key);
   for (auto& [offset, item] : now.items) item.is_lost |= hole.holds(offset);
   for (const auto& [index, entry] : now.entries)
-    now.may_lack_table |= hole.replaces(index) && entry.meta.kind == EntryKind::kCommand;
+    if (hole.replaces(index) && entry.meta.kind == EntryKind::kCommand)
+      now.lost_commands.insert(index);
 }
 
 void History::see_dropped(const TopicId& topic) {

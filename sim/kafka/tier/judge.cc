@@ -47,7 +47,7 @@ void BucketJudge::see_replica(const Partition& replica) {
   const auto applied = now.entries.find(replica.applied().index);
   if (applied == now.entries.end() || applied->second.meta.term != replica.applied().term) return;
   if (replica.tiering().is_unsure()) return;  // Its table is newer than its log.
-  if (replica.leads_with_all_applied() && now.table.line != 0 && !now.may_lack_table &&
+  if (replica.leads_with_all_applied() && now.table.line != 0 && !now.may_lack_table() &&
       std::next(applied) == now.entries.end())
     if (const auto table = replica.tiering().applied(); !table || table->rows != now.table.rows)
       history_.blame(history_.at(violated(kReadable, "the leader's table is not the committed one"),

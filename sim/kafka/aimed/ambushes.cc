@@ -322,7 +322,7 @@ Detour draw_detour(Ambush& a, uint32_t victim) {
 }
 
 // The other follower remembers how far the victim had come, also after a power cut. The manual
-// promises that for a copy that is five seconds old.
+// promises that once they have been connected for five seconds.
 void lay_put_back(Ambush& a) {
   if (!has_shape(a, 2, 0)) return;
   const uint32_t victim = a.followers[0];
@@ -349,7 +349,15 @@ void lay_put_back(Ambush& a) {
       for (const uint32_t broker : {0U, 1U, victim}) a.cut_power(broker);
       a.start(victim);
     });
-  a.wait(5_s);
+  const auto has_known_it = [=, &a, &world, since = std::optional<Instant>()]() mutable {
+    if (a.raft(victim) == nullptr || a.raft(witness) == nullptr ||
+        !a.stage.cluster.node(victim)->context().channel().connected(id_of_broker(witness)))
+      since.reset();
+    else if (!since)
+      since = world.now();
+    return since && world.now() >= *since + 5_s;
+  };
+  a.await("the witness stays connected", has_known_it, 10_s);
   commit_without(a, {witness});
   a.await("the copy is put back", [=, &a] {
     if (detour == Detour::kOnlySecondIsOld) first->front() = copy(0);

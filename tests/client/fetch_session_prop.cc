@@ -315,6 +315,7 @@ RC_GTEST_PROP(FetchSessionProp, IsUnderstoodAsIfItNamedEverything, ()) {
 
     FetchRequest come = over_the_wire(request, spoken);
     const auto turn = broker->begin(come, spoken, kNow);
+    broker->name_all(turn, come);
     FetchResponse answer;
     answer.error_code = turn.refused;
     if (turn.refused == ErrorCode::kNone) {

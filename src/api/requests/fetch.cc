@@ -593,8 +593,8 @@ std::optional<FetchResponse> fetch_changes(Task& task, const Request& request,
     FetchRequest round = head;
     round.session_id = turn.session;
     round.session_epoch = static_cast<int32_t>(broker.runtime().shard().value);
-    const FetchSessions::Stamp named =
-        sessions.name_ready(turn, round, broker.controller().image().rules_revision());
+    const int64_t rules = broker.controller().image().rules_revision();
+    const FetchSessions::Stamp named = sessions.name_ready(turn, round, rules);
     const size_t steps = partitions_in(round);
     std::optional<FetchResponse> answer =
         steps == 0
@@ -612,9 +612,10 @@ std::optional<FetchResponse> fetch_changes(Task& task, const Request& request,
       sessions.name_all(turn, whole);
       return finish(fetch_all(request, std::move(whole)));
     }
-    if (head.min_bytes < 1 || left <= Duration{} ||
-        !sessions.await_change(task, turn, named, deadline))
-      return answer;
+    if (head.min_bytes < 1 || left <= Duration{}) return answer;
+    if (sessions.await_change(task, turn, named, deadline)) continue;
+    // A right may have been revoked during the wait.
+    if (task.cancelled() || rules == broker.controller().image().rules_revision()) return answer;
   }
 }
 

@@ -6,6 +6,7 @@
 #include "api/access/connections.h"
 #include "api/access/logins.h"
 #include "api/producer_ids.h"
+#include "api/session_watches.h"
 #include "controller/configs/deletion_settings.h"
 #include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
@@ -89,6 +90,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
                       {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}),
+      session_watches_(std::make_unique<SessionWatches>()),
       audit_(std::make_unique<Audit>(*this)),
       trash_(std::make_unique<ShardTrash>(*this, identity_.replica, broker_configs_, clearances_,
                                           [this](const TopicId& topic) { on_applied({topic}); })) {

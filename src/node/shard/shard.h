@@ -17,7 +17,6 @@
 #include "api/fetch_sessions.h"
 #include "api/request_meter.h"
 #include "api/routing/jobs.h"
-#include "api/session_watches.h"
 #include "api/share/sessions.h"
 #include "api/topic_checks.h"
 #include "consensus/driver/driver.h"
@@ -100,7 +99,7 @@ class BrokerShard final : public BrokerContext {
   void run(std::string name, std::function<void(Task&)> body) override;
   Jobs& jobs() override { return jobs_; }
   FetchSessions& fetch_sessions() override { return fetch_sessions_; }
-  SessionWatches& session_watches() override { return session_watches_; }
+  SessionWatches& session_watches() override { return *session_watches_; }
   ShareSessions& share_sessions() override { return share_sessions_; }
   Connections& connections() override { return *connections_; }
   Quotas& quotas() override { return quotas_; }
@@ -243,7 +242,7 @@ class BrokerShard final : public BrokerContext {
   Notices notices_;
   Jobs jobs_;
   FetchSessions fetch_sessions_;
-  SessionWatches session_watches_;
+  const std::unique_ptr<SessionWatches> session_watches_;
   ShareSessions share_sessions_{runtime_.shard(), runtime_.shard_count()};
   Quotas quotas_;
   const std::unique_ptr<Audit> audit_;

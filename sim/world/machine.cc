@@ -68,7 +68,7 @@ class Machine::NodeLogger final : public Logger {
   Machine& node_;
 };
 
-class Machine::NodeRuntime final : public Runtime, NoteListener {
+class Machine::NodeRuntime final : public Runtime, NoteListener, Random {
  public:
   NodeRuntime(Machine& node, uint32_t of, Scheduler& s)
       : Runtime(s),
@@ -86,8 +86,11 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
   }
   Instant fine_now() override;
   WallTime wall_now() const override { return node_.clock.wall(node_.world.now()); }
-  Random& random() override { return random_; }
-  Entropy& entropy() override { return node_.world.entropy(); }
+  Random& random() override { return *this; }
+  Entropy& entropy() override {
+    report_turn();
+    return node_.world.entropy();
+  }
   void compute(Task& task, const std::function<void()>& work) override {
     work();
     (void)sleep_for(task, Duration{random_.between((100_us).ns, (10_ms).ns)});
@@ -112,13 +115,23 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
   void stop_node_for(Cause cause, std::string_view why) override {
     node_.request_stop(why, cause, shard_);
   }
-  bool fault_point(std::string_view point) override { return node_.world.fault_point(point); }
+  bool fault_point(std::string_view point) override {
+    report_turn();
+    return node_.world.fault_point(point);
+  }
   Note* on_note(const NoteKind& kind) override {
     report_turn();  // A recorded note may read the clock.
     return node_.world.take_note(kind, NodeId(node_.number), shard_, scheduler().running());
   }
 
  private:
+  uint64_t next() override {
+    report_turn();
+    return random_.next();
+  }
+
+  // A report may draw. So it precedes every draw of the turn, or the trace would depend on the
+  // order in which the compiler evaluates `now() + jitter()`.
   void report_turn() const {
     if (!node_.world.on_turn) return;
     Task* fiber = fibers_.running();

@@ -121,8 +121,8 @@ class World {
   void slow(NodeId node, uint32_t factor);
   /// A fiber of the node does not return from its next wait until `duration` from now is over.
   void hold(NodeId node, Task& fiber, Duration duration);
-  /// If set, it is called once in each turn in which a fiber reads the clock, makes a note, asks
-  /// for its disk or network, or posts a message.
+  /// If set, it is called once in each turn in which a fiber reads the clock, draws, makes a note,
+  /// asks for its disk or network, or posts a message.
   std::function<void(NodeId, Task&)> on_turn;
   bool up(NodeId node) const { return nodes_[node.value]->state != NodeState::kDown; }
   bool paused(NodeId node) const { return nodes_[node.value]->state == NodeState::kPaused; }

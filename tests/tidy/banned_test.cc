@@ -265,12 +265,14 @@ TEST(Banned, CommentsAndLiteralsAreNotCode) {
   EXPECT_EQ(without_comments("r = R\"(\" // )\"; t").substr(14), "; t");
 }
 
-// The lines of calls that draw in two arguments. Only braces fix the order of their elements.
+// The lines of calls that draw in two arguments or summands. Only braces fix an order.
 std::vector<size_t> unordered_draws(std::string_view code) {
   const std::regex draw(
-      R"(\b(draw\w*|hits|one_of|one_in|draws_?\.\w+|play\.(ms|brokers?|partition))[(<])");
+      R"(\b(draw\w*|hits|one_of|one_in|draws_?\.\w+|play\.(ms|brokers?|partition))[(<])"
+      R"(|(^|[^\w.>:])(ms|broker|partition)\((\d|\)))");
   std::set<size_t> draws;
-  for (const Match& match : find_matches(code, draw, "draw hits one_ play."))
+  for (const Match& match :
+       find_matches(code, draw, "draw hits one_ play. ms( broker() partition()"))
     draws.insert(match.position);
   struct Bracket {
     char kind;
@@ -281,19 +283,20 @@ std::vector<size_t> unordered_draws(std::string_view code) {
   std::vector<size_t> lines;
   for (size_t at = 0; at < code.size() && draws.size() > 1; ++at) {
     if (std::string_view("([{").contains(code[at])) open.push_back({code[at], at});
-    if (open.empty() || !std::string_view(",)]}").contains(code[at])) continue;
+    if (open.empty() || !std::string_view(",+)]}").contains(code[at])) continue;
     Bracket& last = open.back();
     const bool is_lambda = code[code.find_first_not_of(" \n", last.argument + 1)] == '[';
     const bool has_draw = !is_lambda && draws.lower_bound(last.argument) != draws.lower_bound(at);
     if (last.kind == '(' && has_draw && ++last.drawing == 2) lines.push_back(line_of(code, at));
     last.argument = at;
-    if (code[at] != ',') open.pop_back();
+    if (code[at] != ',' && code[at] != '+') open.pop_back();
   }
   return lines;
 }
 
 TEST(Banned, NoCallDrawsInTwoArguments) {
   EXPECT_EQ(unordered_draws("add(play.one_of({1, 2}), 0, play.ms(1, 9));").size(), 1U);
+  EXPECT_EQ(unordered_draws("add({broker()}, ms(1, 9)); wait(ms(1, 9) + ms(1, 9));").size(), 2U);
   EXPECT_EQ(unordered_draws("add({s.draw(2), s.draw(3)}); play.ms(1, s.draw(9));").size(), 0U);
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!obeys_the_seam(path)) continue;

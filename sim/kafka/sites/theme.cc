@@ -245,7 +245,11 @@ void SiteDraws::add_second_operator() {
 void SiteDraws::add_scarcity() {
   if (one_in(8)) s.stated["net.bytes_per_second"] = 1'000'000;
   now = near_a_step();
-  if (one_in(5)) add(FaultKind::kDiskFull, {broker()}, ms(100, 1'500), one_of({0, 4'096, 65'536}));
+  if (one_in(5)) {
+    const uint32_t full = broker();
+    const Duration time = ms(100, 1'500);
+    add(FaultKind::kDiskFull, {full}, time, one_of({0, 4'096, 65'536}));
+  }
   now = near_a_step();
   if (!has_mirrors(s) || !one_in(4)) return;
   const Duration time = ms(300, 2'500);
@@ -291,9 +295,14 @@ void SiteDraws::add_faults() {
     fault.words[0] = static_cast<uint8_t>(draws.draw(7, "which trouble"));
   }
   now = some_time();
-  if (one_in(5)) add(KafkaFault::kStop, {broker()}, ms(1, 1'000));
+  if (one_in(5)) {
+    const uint32_t stopped = broker();
+    add(KafkaFault::kStop, {stopped}, ms(1, 1'000));
+  }
   now = some_time();
-  if (has_mirrors(s) && one_in(6)) add(KafkaFault::kLoseSite, {}, ms(1, 1'000), one_of({0, 1}));
+  if (!has_mirrors(s) || !one_in(6)) return;
+  const Duration time = ms(1, 1'000);
+  add(KafkaFault::kLoseSite, {}, time, one_of({0, 1}));
 }
 
 // A topic that is created meanwhile has too few replicas to survive damage.

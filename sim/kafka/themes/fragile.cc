@@ -79,7 +79,8 @@ void play_losses(themes::Script& play) {
   const bool repairs = !play.one_in(4);
   s.stated["operator.repairs_early"] = repairs ? 1 : 0;
   for (int round = 0; round < rounds; ++round) {
-    play.wait(play.ms(300, 1'000) + (repairs && round > 0 ? play.ms(0, 2'500) : Duration{}));
+    play.wait(play.ms(300, 1'000));
+    if (repairs && round > 0) play.wait(play.ms(0, 2'500));
     if (play.one_in(6)) add_errand(play);
     if (round > 0 && play.one_in(4))
       play.restart_all();

@@ -86,11 +86,11 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
         protocol::DeleteRecordsResponse response;
         Pace pace(task);
         const CachedRecords cached(broker, message.topics, pace);
-        struct Place {
+        struct Indexes {
           size_t topic;
           size_t partition;
         };
-        std::vector<Place> places;
+        std::vector<Indexes> places;
         for (const auto& topic : message.topics) {
           for (size_t p = 0; p < topic.partitions.size(); ++p)
             places.push_back({response.topics.size(), p});
@@ -102,7 +102,7 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
         // Each deletion waits for several syncs, which the partitions can share.
         constexpr size_t kAtOnce = 64;
         size_t done = 0;
-        const auto work = [&](Task& one, const Place& at) {
+        const auto work = [&](Task& one, const Indexes& at) {
           const auto& topic = message.topics[at.topic];
           delete_from(one, broker, topic.name, ids[at.topic], arrived, deadline, cached,
                       topic.partitions[at.partition],
@@ -112,7 +112,7 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
         };
         const size_t width = std::min({kAtOnce, places.size(), broker.spare_fibers()});
         if (width <= 1) {
-          for (const Place& at : places) (void)work(task, at);
+          for (const Indexes& at : places) (void)work(task, at);
           return response;
         }
         broker.spare_fibers() -= width;

@@ -225,7 +225,8 @@ int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now
       !fits_session(request) || !make_space(now))
     return 0;
   int32_t id = 0;
-  while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_.below(INT32_MAX));
+  while (id == 0 || sessions_.contains(id))
+    id = static_cast<int32_t>(random_.below(INT32_MAX / shards_) * shards_ + shard_.value);
   Session& session = sessions_[id];
   session.epoch = 1;
   session.by_id = by_id;

@@ -39,7 +39,12 @@ class FetchSessions {
     /// A session idle for this long may be evicted (min.incremental.fetch.session.eviction.ms).
     Duration idle = Duration::from_ms(120'000);
   };
-  FetchSessions(Random& random, Limits limits) : random_(random), limits_(limits) {}
+  FetchSessions(Random& random, Limits limits, ShardId shard = ShardId(0), uint32_t shards = 1)
+      : random_(random), limits_(limits), shard_(shard), shards_(shards) {}
+  /// The shard that has the session with that id.
+  ShardId home_of(int32_t session) const {
+    return ShardId(static_cast<uint32_t>(session) % shards_);
+  }
 
   /// One request on its way through.
   struct Turn {
@@ -133,6 +138,8 @@ class FetchSessions {
 
   Random& random_;
   Limits limits_;
+  ShardId shard_;
+  uint32_t shards_;
   std::map<int32_t, Session> sessions_;
   size_t partition_count_ = 0;
   uint64_t named_ = 0;

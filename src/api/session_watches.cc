@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "api/context.h"
 #include "api/fetch_sessions.h"
@@ -46,22 +47,22 @@ void SessionWatch::arm(Partition& replica, std::string_view name, bool committed
   if (!std::exchange(one->is_armed, true)) replica.watch_once(one);
 }
 
-std::weak_ptr<SessionWatch> SessionWatches::of(BrokerContext& broker, ShardId home,
-                                               int32_t session) {
-  std::shared_ptr<SessionWatch>& watch = sessions_[{home, session}];
-  if (!watch) watch = std::make_shared<SessionWatch>(broker, home, session);
+std::weak_ptr<SessionWatch> SessionWatches::of(BrokerContext& broker, int32_t session) {
+  std::shared_ptr<SessionWatch>& watch = sessions_[session];
+  if (!watch)
+    watch =
+        std::make_shared<SessionWatch>(broker, broker.fetch_sessions().home_of(session), session);
   return watch;
 }
 
 void drop_useless_watches(BrokerContext& broker) {
   const ShardId home = broker.runtime().shard();
   for (const int32_t session : broker.fetch_sessions().take_unwatched()) {
-    broker.session_watches().drop(home, session);
+    broker.session_watches().drop(session);
     for (uint32_t shard = 0; shard < broker.runtime().shard_count(); ++shard)
       if (ShardId(shard) != home)
-        broker.post(ShardId(shard), [home, session](BrokerContext& there) {
-          there.session_watches().drop(home, session);
-        });
+        broker.post(ShardId(shard),
+                    [session](BrokerContext& there) { there.session_watches().drop(session); });
   }
 }
 

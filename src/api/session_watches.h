@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <string_view>
-#include <utility>
 
 #include "base/ids.h"
 
@@ -35,12 +34,12 @@ class SessionWatch {
 class SessionWatches {
  public:
   /// The result expires with drop().
-  std::weak_ptr<SessionWatch> of(BrokerContext& broker, ShardId home, int32_t session);
-  void drop(ShardId home, int32_t session) { sessions_.erase({home, session}); }
+  std::weak_ptr<SessionWatch> of(BrokerContext& broker, int32_t session);
+  void drop(int32_t session) { sessions_.erase(session); }
   size_t size() const { return sessions_.size(); }
 
  private:
-  std::map<std::pair<ShardId, int32_t>, std::shared_ptr<SessionWatch>> sessions_;
+  std::map<int32_t, std::shared_ptr<SessionWatch>> sessions_;
 };
 
 /// Makes all shards drop the watches that this shard's sessions no longer need.

@@ -58,9 +58,7 @@ class Fetch {
         nudge_(request.nudge),
         message_(std::move(message)),
         watch_(committed_only()) {
-    if (is_round())
-      session_watch_ = broker_.session_watches().of(broker_, ShardId(message_.session_epoch),
-                                                    message_.session_id);
+    if (is_round()) session_watch_ = broker_.session_watches().of(broker_, message_.session_id);
     if (nudge_ == nullptr) return;
     CHECK(nudge_->waiting == nullptr, "a nudge is for one fetch");
     nudge_->waiting = &watch_;
@@ -91,7 +89,7 @@ class Fetch {
   bool watch(Pace& pace);
   void unwatch(Pace& pace);
   const FetchRequest& message() const { return message_; }
-  /// A round of fetch_changes() never waits. It has the session's shard in place of an epoch.
+  /// A round of fetch_changes() never waits.
   bool is_round() const { return message_.session_id != 0; }
 
  private:
@@ -592,7 +590,6 @@ std::optional<FetchResponse> fetch_changes(Task& task, const Request& request,
   for (;;) {
     FetchRequest round = head;
     round.session_id = turn.session;
-    round.session_epoch = static_cast<int32_t>(broker.runtime().shard().value);
     const int64_t rules = broker.controller().image().rules_revision();
     const FetchSessions::Stamp named = sessions.name_ready(turn, round, rules);
     const size_t steps = partitions_in(round);

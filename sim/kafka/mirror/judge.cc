@@ -260,11 +260,9 @@ bool MirrorJudge::may_wait(const PartitionKey& key) {
   const Branch& log = history_.log(key);
   const Branch& source = history_.log(source_of(key));
   if (source.number <= log.source_branch) return false;
-  const bool is_empty = log.start == log.end;
-  const bool lacks_epoch = (is_empty || history_.topics[key.topic].was_compacted) &&
-                           !source.entries.empty() &&
+  const bool lacks_epoch = history_.topics[key.topic].was_compacted && !source.entries.empty() &&
                            source.entries.rbegin()->second.meta.term.value < log.state.source_epoch;
-  return (lacks_epoch || (is_empty && source.end < log.end)) &&
+  return (lacks_epoch || log.start == log.end) && source.end < log.end &&
          history_.excuse("records that cannot be compared");
 }
 

@@ -380,6 +380,11 @@ void Node::State::follow_addresses() {
 }
 
 void Node::State::on_link(BrokerId node, bool up) {
+  if (up) {
+    position_.has_new_link = true;
+    position_.linked_at = runtime_.now();
+    wake_position();
+  }
   shard_.on_link(node, up);
   post_to_secondaries([node, up, shape = peers_.shape_of(node),
                        route = peers_.lane_route(node)](SecondaryShard& secondary) {

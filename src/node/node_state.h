@@ -98,8 +98,9 @@ struct Node::State {
   bool on_position_seen(BrokerId by, const SeenPosition& seen);
   Result<> go_back(Task& task, const std::string& evidence, uint64_t reached);
   void run_position(Task& task);
-  Result<> advance_position(Task& task);
-  void tell_position(Task& task);
+  void wake_position();
+  Result<> advance_position(Task& task, bool is_tick);
+  void tell_position();
 
   // The other shards.
   OnAnyShard on_any_shard(Task& task);
@@ -140,7 +141,12 @@ struct Node::State {
     PositionFile file;
     uint64_t durable = 0;  ///< The newest position that is on the disk.
     uint64_t frames = 0;   ///< The sum of the shards' sequences at that time.
+    std::map<BrokerId, uint64_t> durably_absent;
     bool has_news = false;
+    bool has_new_link = false;  ///< Since the position last advanced.
+    Instant linked_at;
+    bool is_woken = false;
+    WaitQueue wakes;
     bool is_going_back = false;
     /// The run of each peer that has heard a position, and that position.
     std::map<BrokerId, std::pair<uint64_t, uint64_t>> told;

@@ -349,15 +349,7 @@ void lay_put_back(Ambush& a) {
       for (const uint32_t broker : {0U, 1U, victim}) a.cut_power(broker);
       a.start(victim);
     });
-  const auto has_known_it = [=, &a, &world, since = std::optional<Instant>()]() mutable {
-    if (a.raft(victim) == nullptr || a.raft(witness) == nullptr ||
-        !a.stage.cluster.node(victim)->context().channel().connected(id_of_broker(witness)))
-      since.reset();
-    else if (!since)
-      since = world.now();
-    return since && world.now() >= *since + 5_s;
-  };
-  a.await("the witness stays connected", has_known_it, 10_s);
+  a.wait(5_s);
   commit_without(a, {witness});
   a.await("the copy is put back", [=, &a] {
     if (detour == Detour::kOnlySecondIsOld) first->front() = copy(0);

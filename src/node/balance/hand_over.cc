@@ -93,8 +93,7 @@ std::optional<std::string> find_backlog(BrokerShard& shard) {
     RaftGroup* group = partition->group();
     if (group == nullptr) continue;
     group->stand_by(true);
-    if (!found && partition->has_backlog())
-      found = fmt::format("{}-{}", partition->topic_name(), partition->key().partition);
+    if (!found && partition->has_backlog()) found = partition->log().name();
   }
   return found;
 }

@@ -11,6 +11,7 @@ const NoteKind kNoteGoBack("node.go_back");
 
 constexpr std::string_view kPositionService = "position";
 constexpr Duration kPositionInterval = 2_s;
+constexpr Duration kPositionPause = 50_ms;  // Links that come up together share their syncs.
 // Other peers may have seen more of the lost history than the first. A node skips so far ahead that
 // they do not put it in doubt again.
 constexpr uint64_t kPositionSkip = 1 << 20;
@@ -37,6 +38,7 @@ void report_position(BrokerShard& shard, const Result<>& saved) {
 Result<> Node::State::load_position(Task& task) {
   PositionFile& file = position_.file = TRY(PositionFile::load(task, runtime_));
   position_.durable = file.own;
+  position_.durably_absent = file.absent;
   shard_.set_went_back(file.lacks_logs);
   struct Found {
     uint32_t directory = 0;
@@ -88,6 +90,7 @@ Result<> Node::State::save_position(Task& task) {
   const Result<> saved = file.save(task, runtime_);
   if (!task.cancelled()) report_position(shard_, saved);
   if (saved) position_.durable = file.own;
+  if (saved) position_.durably_absent = file.absent;
   position_.has_news |= !saved;
   return saved;
 }
@@ -103,6 +106,8 @@ void Node::State::share_position() {
                    return fail(Errc::kCorrupt, "the position is malformed");
                  if (from.cluster != identity_.cluster) return fail(Errc::kUnavailable);
                  position_.has_news |= position_.file.remember(from.replica.node, told);
+                 // The first position on a link may be the only one before the next fault.
+                 if (runtime_.now() < position_.linked_at + kPositionInterval) wake_position();
                  return Chain{};
                });
 }
@@ -119,7 +124,10 @@ bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
     position_.has_news = true;
   }
   if (!is_of_this_disk && position_.file.inherited == 0) return true;
-  const uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited - 1;
+  uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited - 1;
+  if (const auto absent = position_.durably_absent.find(by);
+      absent != position_.durably_absent.end() && seen.disk == identity_.replica.disk.low)
+    reached = absent->second;
   if (seen.position <= reached || seen.position > kPositionMax) return true;
   if (stopped_ || std::exchange(position_.is_going_back, true)) return false;
   runtime_.spawn(scope_, "node/go-back", [this, by, seen](Task& task) {
@@ -181,27 +189,37 @@ Result<> Node::State::go_back(Task& task, const std::string& evidence, uint64_t 
   if (task.cancelled()) return fail(Errc::kCancelled);
   position_.file.has_gone_back = true;
   position_.file.inherited = 0;
+  position_.file.absent.clear();
   position_.file.disks = disks;
   position_.file.own = next;
   return save_position(task);
 }
 
-// A node votes and acknowledges before it has registered. One that runs alone does not count, so
-// that a copy never passes its original.
+void Node::State::wake_position() {
+  position_.is_woken = true;
+  position_.wakes.notify_all();
+}
+
+// A node votes and acknowledges before it has registered, but not without a link.
 void Node::State::run_position(Task& task) {
   const auto is_connected = [this](BrokerId node) { return peers_.connected(node); };
-  while (runtime_.sleep_for(task, kPositionInterval)) {
+  for (Instant tick = runtime_.now() + kPositionInterval;;) {
+    if (!position_.is_woken) (void)position_.wakes.wait(task, tick);
+    if (!runtime_.sleep_for(task, position_.is_woken ? kPositionPause : Duration{})) return;
+    position_.is_woken = false;
+    const bool is_tick = runtime_.now() >= tick;
+    if (is_tick) tick = runtime_.now() + kPositionInterval;
     if (position_.is_going_back ||
         (!registered_ && std::ranges::none_of(addresses_.linked(), is_connected)))
       continue;
-    (void)advance_position(task);
+    (void)advance_position(task, is_tick);
     // A further directory that stays behind what peers have heard counts as an old copy.
     (void)position_.further_writes.lock(task, runtime_.now() + kPositionInterval / 4);
-    tell_position(task);
+    if (!task.cancelled()) tell_position();
   }
 }
 
-Result<> Node::State::advance_position(Task& task) {
+Result<> Node::State::advance_position(Task& task, bool is_tick) {
   struct Report {
     uint64_t frames = 0;
     bool has_all_logs = true;
@@ -224,10 +242,14 @@ Result<> Node::State::advance_position(Task& task) {
     shard_.set_went_back(false);
     post_to_secondaries([](SecondaryShard& other) { other.shard().set_went_back(false); });
   }
-  const bool is_idle = std::exchange(position_.frames, frames) == frames;
-  if (is_idle && runtime_.now() < position_.advanced_at + kIdlePositionInterval)
+  const bool is_idle =
+      position_.frames == frames && runtime_.now() < position_.advanced_at + kIdlePositionInterval;
+  if (!std::exchange(position_.has_new_link, false) && (is_idle || !is_tick))
     return position_.has_news ? save_position(task) : Result<>();
+  position_.frames = frames;
   position_.advanced_at = runtime_.now();
+  for (const BrokerId node : addresses_.linked()) file.absent.try_emplace(node, file.own);
+  std::erase_if(file.absent, [this](const auto& one) { return peers_.connected(one.first); });
   ++file.own;
   // A disk that hangs must not hold the first directory up.
   if (runtime_.directory_count() > 1 && !position_.further_writes.is_held())
@@ -239,23 +261,21 @@ Result<> Node::State::advance_position(Task& task) {
   return save_position(task);
 }
 
-void Node::State::tell_position(Task& task) {
-  Scope telling;
+void Node::State::tell_position() {
   for (const BrokerId node : addresses_.linked()) {
     const std::optional<uint64_t> run = peers_.incarnation_of(node);
-    if (!run || position_.told[node] == std::pair(*run, position_.durable)) continue;
-    runtime_.spawn(telling, "node/tell-position",
-                   [this, node, told = std::pair(*run, position_.durable)](Task& t) {
-                     ByteWriter body;
-                     body.u64(told.second);
-                     const Result<Slice> answer =
-                         peers_.call(t, node, kPositionService, {Slice(body.view())},
-                                     runtime_.now() + kPositionInterval / 2);
-                     if (answer || answer.error().code == Errc::kNotFound)
-                       position_.told[node] = told;
-                   });
+    // A save that is under way may be about to make the peer absent, but with no lower position.
+    if (!run || position_.durably_absent.contains(node)) continue;
+    const std::pair told(*run, position_.durable);
+    if (std::exchange(position_.told[node], told) == told) continue;
+    runtime_.spawn(scope_, "node/tell-position", [this, node, told](Task& t) {
+      ByteWriter body;
+      body.u64(told.second);
+      const Result<Slice> answer = peers_.call(t, node, kPositionService, {Slice(body.view())},
+                                               runtime_.now() + kPositionInterval / 2);
+      if (!answer && answer.error().code != Errc::kNotFound) position_.told.erase(node);
+    });
   }
-  telling.join(task);
 }
 
 }  // namespace taffrail

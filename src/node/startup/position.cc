@@ -44,6 +44,11 @@ Slice PositionFile::encode() const {
     out.u64(disk);
     out.u64(position);
   }
+  out.u32(static_cast<uint32_t>(absent.size()));
+  for (const auto& [node, position] : absent) {
+    out.i32(node.value);
+    out.u64(position);
+  }
   for (const auto& [node, all] : peers)
     for (const SeenPosition& seen : all) {
       out.i32(node.value);
@@ -67,6 +72,10 @@ Result<PositionFile> PositionFile::decode(ByteView bytes) {
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const uint64_t disk = in.u64();
     file.disks[disk] = in.u64();
+  }
+  for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const BrokerId node(in.i32());
+    file.absent[node] = in.u64();
   }
   while (in.ok() && in.left() > 0) {
     const BrokerId node(in.i32());

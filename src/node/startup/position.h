@@ -34,6 +34,9 @@ struct PositionFile {
   /// Used directories have joined a new first one. They are an old copy if another first disk has
   /// reached this position. 0 if there are none.
   uint64_t inherited = 0;
+  /// The peers that had no link when the position last advanced, with the most that each can have
+  /// heard. So an old copy never passes its original by counting on without them.
+  std::map<BrokerId, uint64_t> absent = {};
 
   std::vector<SeenPosition> seen_of(BrokerId node) const;
   /// Returns whether that is news. Beyond four disks of a node, the oldest become kForgottenDisks.

@@ -7,8 +7,13 @@
 namespace taffrail {
 namespace {
 
-const PositionFile kFile{
-    77, true, {{BrokerId(2), {{5, 6}, {1, 2}}}, {BrokerId(3), {{7, 8}}}}, {{9, 10}}, true, 11};
+const PositionFile kFile{77,
+                         true,
+                         {{BrokerId(2), {{5, 6}, {1, 2}}}, {BrokerId(3), {{7, 8}}}},
+                         {{9, 10}},
+                         true,
+                         11,
+                         {{BrokerId(3), 12}}};
 
 TEST(PositionFile, KeepsItsFields) {
   EXPECT_EQ(PositionFile::decode(kFile.encode().view()).value(), kFile);

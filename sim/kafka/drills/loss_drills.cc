@@ -42,9 +42,10 @@ void LossDrillRun::only_replica() {
 // The hole ends where the checkpoint does, and its stand-ins get the later term of the next entry.
 void LossDrillRun::lost_last_chunk() {
   if (!create_topic() || !write()) return;
-  if (draws_.hits(1, 2, "an intact chunk")) checkpoint();
+  const size_t intact = draws_.hits(1, 2, "an intact chunk") ? written_.size() : 0;
+  if (intact > 0) checkpoint();
   if (!write()) return;
-  for (Written& written : written_) written.may_be_lost = true;
+  for (Written& written : std::span(written_).subspan(intact)) written.may_be_lost = true;
   checkpoint();
   const LogIndex last = last_entry(key_);
   restart_all();

@@ -37,6 +37,12 @@ class SimulatedOperator final : public ClientActivity {
 
   bool request(const Fault& fault) override;
   std::optional<Violation> look() override;
+  void see_metadata_cut(LogIndex last) override {
+    for (SentOrder& sent : sent_) {
+      sent.first = std::min(sent.first, last);
+      if (sent.last > last) sent.code.reset();
+    }
+  }
   std::optional<Violation> finish() override;
   std::vector<Violation> judge() override {
     if (auto wrong = audit_orders(states_, sent_, options_.has_access_clients))
@@ -166,12 +172,7 @@ void SimulatedOperator::set_for_a_while(Client& c, const Fault& fault, const std
 std::optional<Violation> SimulatedOperator::look() {
   for (Temporary& set : temporary_) {
     const auto is_set = [this, &set] {
-      // The recorded states may include entries that the metadata has lost.
-      const std::optional<uint32_t> leader = cluster_.leader_of(kMetadataPartition);
-      const ClusterImage& now = leader && cluster_.serving(*leader)
-                                    ? cluster_.node(*leader)->context().controller().image()
-                                    : image();
-      return now.settings().configs_of(set.broker).contains(set.name);
+      return image().settings().configs_of(set.broker).contains(set.name);
     };
     if (world_.now() < set.until || !is_set() || std::exchange(set.is_being_removed, true))
       continue;

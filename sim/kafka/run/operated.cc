@@ -39,6 +39,9 @@ void Run::add_operator() {
   auto watch = std::make_unique<StateWatch>(cluster_, inside_.applied(), losses());
   const MetadataStates& states = watch->metadata();
   activities_.push_back(std::move(watch));
+  losses().on_metadata_cut = [this](LogIndex last) {
+    for (const auto& activity : activities_) activity->see_metadata_cut(last);
+  };
   if (!scenario_.has(KafkaFault::kAdminister) || scenario_.brokers > kOperatorBrokersMax) return;
   activities_.insert(
       activities_.begin(),

@@ -71,6 +71,12 @@ void StateWatch::blame(Violation violation, const PartitionKey& key) {
   wrong_->at = cluster_.world().now();
 }
 
+// The oldest state stays, so that the operator always has one.
+void StateWatch::see_metadata_cut(LogIndex last) {
+  if (metadata_.empty()) return;
+  metadata_.erase(metadata_.upper_bound(std::max(last, metadata_.begin()->first)), metadata_.end());
+}
+
 void StateWatch::on_metadata(uint32_t broker) {
   const Controller& controller = *cluster_.node(broker)->controller();
   const ClusterImage& image = controller.image();

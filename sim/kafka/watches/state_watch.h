@@ -16,6 +16,7 @@ class StateWatch final : public Activity {
   ~StateWatch() override;
 
   std::optional<Violation> look() override;
+  void see_metadata_cut(LogIndex last) override;
 
   const MetadataStates& metadata() const { return metadata_; }
 

@@ -5,6 +5,7 @@
 
 #include "api/trash.h"
 #include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
 #include "node/shard/shard.h"
 
 namespace taffrail::sim {
@@ -34,9 +35,14 @@ class TrashWatch final : public Activity {
 // The operator follows the advice of health, if there is a reason for the stray.
 void TrashWatch::purge_strays_in_the_way(BrokerShard& shard, BrokerContext& broker) {
   const ClusterImage& image = broker.controller().image();
+  // The balancer moves nothing onto a stray, so a decommission may wait for it too.
+  const auto needs_place = [&](const ReplicaId& replica) {
+    return replica.node == broker.id() ||
+           retirement_of(image, replica.node) == Retirement::kReplicas;
+  };
   for (const PartitionKey& key : shard.trash().strays()) {
     const PartitionRecord* record = image.find_partition(key);
-    if (record == nullptr || !std::ranges::count(record->replicas, broker.id(), &ReplicaId::node) ||
+    if (record == nullptr || std::ranges::none_of(record->replicas, needs_place) ||
         (!early_.contains(key.topic) && image.rewound() == Rewound{}))
       continue;
     broker.run("operator/purge", [&broker, key](Task& task) {

@@ -22,6 +22,8 @@ class Activity {
   virtual bool request(const Fault&) { return false; }
   /// What its oracles find in the brokers at this moment. Called many times in a run.
   virtual std::optional<Violation> look() { return std::nullopt; }
+  /// The metadata goes on without its entries after `last`.
+  virtual void see_metadata_cut(LogIndex /*last*/) {}
   /// Completes its work, and may run the world for that. Called only in a cluster that has healed
   /// and settled.
   virtual std::optional<Violation> finish() { return std::nullopt; }

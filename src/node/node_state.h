@@ -139,9 +139,8 @@ struct Node::State {
   Mutex lineage_writes_;
   struct {
     PositionFile file;
-    uint64_t durable = 0;  ///< The newest position that is on the disk.
-    uint64_t frames = 0;   ///< The sum of the shards' sequences at that time.
-    std::map<BrokerId, uint64_t> durably_absent;
+    PositionFile durable;  ///< What is on the disk.
+    uint64_t frames = 0;   ///< The sum of the shards' sequences when the position last advanced.
     bool has_news = false;
     bool has_new_link = false;  ///< Since the position last advanced.
     Instant linked_at;

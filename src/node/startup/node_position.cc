@@ -37,8 +37,7 @@ void report_position(BrokerShard& shard, const Result<>& saved) {
 
 Result<> Node::State::load_position(Task& task) {
   PositionFile& file = position_.file = TRY(PositionFile::load(task, runtime_));
-  position_.durable = file.own;
-  position_.durably_absent = file.absent;
+  position_.durable = file;
   shard_.set_went_back(file.lacks_logs);
   struct Found {
     uint32_t directory = 0;
@@ -89,8 +88,7 @@ Result<> Node::State::save_position(Task& task) {
   position_.has_news = false;
   const Result<> saved = file.save(task, runtime_);
   if (!task.cancelled()) report_position(shard_, saved);
-  if (saved) position_.durable = file.own;
-  if (saved) position_.durably_absent = file.absent;
+  if (saved) position_.durable = file;
   position_.has_news |= !saved;
   return saved;
 }
@@ -117,17 +115,15 @@ bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
       seen.disk == identity_.replica.disk.low || (seen.disk == kForgottenDisks && known_cluster_);
   // A node whose disks are all new counts on from its old ones, so that those never seem later.
   const bool counts_on =
-      (!known_cluster_ || position_.durable == 0) && position_.file.inherited == 0;
+      (!known_cluster_ || position_.durable.own == 0) && position_.file.inherited == 0;
   if (counts_on && !is_of_this_disk && position_.file.own < seen.position &&
       seen.position <= kPositionMax) {
     position_.file.own = seen.position;
     position_.has_news = true;
   }
   if (!is_of_this_disk && position_.file.inherited == 0) return true;
-  uint64_t reached = is_of_this_disk ? position_.durable : position_.file.inherited - 1;
-  if (const auto absent = position_.durably_absent.find(by);
-      absent != position_.durably_absent.end() && seen.disk == identity_.replica.disk.low)
-    reached = absent->second;
+  uint64_t reached = is_of_this_disk ? position_.durable.own : position_.file.inherited - 1;
+  if (seen.disk == identity_.replica.disk.low) reached = position_.durable.shown_to(by);
   if (seen.position <= reached || seen.position > kPositionMax) return true;
   if (stopped_ || std::exchange(position_.is_going_back, true)) return false;
   runtime_.spawn(scope_, "node/go-back", [this, by, seen](Task& task) {
@@ -189,7 +185,7 @@ Result<> Node::State::go_back(Task& task, const std::string& evidence, uint64_t 
   if (task.cancelled()) return fail(Errc::kCancelled);
   position_.file.has_gone_back = true;
   position_.file.inherited = 0;
-  position_.file.absent.clear();
+  position_.file.shown_to_all = next;
   position_.file.disks = disks;
   position_.file.own = next;
   return save_position(task);
@@ -202,16 +198,13 @@ void Node::State::wake_position() {
 
 // A node votes and acknowledges before it has registered, but not without a link.
 void Node::State::run_position(Task& task) {
-  const auto is_connected = [this](BrokerId node) { return peers_.connected(node); };
   for (Instant tick = runtime_.now() + kPositionInterval;;) {
     if (!position_.is_woken) (void)position_.wakes.wait(task, tick);
     if (!runtime_.sleep_for(task, position_.is_woken ? kPositionPause : Duration{})) return;
     position_.is_woken = false;
     const bool is_tick = runtime_.now() >= tick;
     if (is_tick) tick = runtime_.now() + kPositionInterval;
-    if (position_.is_going_back ||
-        (!registered_ && std::ranges::none_of(addresses_.linked(), is_connected)))
-      continue;
+    if (position_.is_going_back || (!registered_ && addresses_.linked().empty())) continue;
     (void)advance_position(task, is_tick);
     // A further directory that stays behind what peers have heard counts as an old copy.
     (void)position_.further_writes.lock(task, runtime_.now() + kPositionInterval / 4);
@@ -248,9 +241,8 @@ Result<> Node::State::advance_position(Task& task, bool is_tick) {
     return position_.has_news ? save_position(task) : Result<>();
   position_.frames = frames;
   position_.advanced_at = runtime_.now();
-  for (const BrokerId node : addresses_.linked()) file.absent.try_emplace(node, file.own);
-  std::erase_if(file.absent, [this](const auto& one) { return peers_.connected(one.first); });
   ++file.own;
+  for (const BrokerId node : addresses_.linked()) file.shown[node] = file.own;
   // A disk that hangs must not hold the first directory up.
   if (runtime_.directory_count() > 1 && !position_.further_writes.is_held())
     runtime_.spawn(scope_, "node/further-positions", [this, next = file.own](Task& t) {
@@ -264,9 +256,8 @@ Result<> Node::State::advance_position(Task& task, bool is_tick) {
 void Node::State::tell_position() {
   for (const BrokerId node : addresses_.linked()) {
     const std::optional<uint64_t> run = peers_.incarnation_of(node);
-    // A save that is under way may be about to make the peer absent, but with no lower position.
-    if (!run || position_.durably_absent.contains(node)) continue;
-    const std::pair told(*run, position_.durable);
+    if (!run) continue;
+    const std::pair told(*run, position_.durable.shown_to(node));
     if (std::exchange(position_.told[node], told) == told) continue;
     runtime_.spawn(scope_, "node/tell-position", [this, node, told](Task& t) {
       ByteWriter body;

@@ -13,6 +13,11 @@ constexpr uint8_t kPositionFormat = 1;
 
 }  // namespace
 
+uint64_t PositionFile::shown_to(BrokerId node) const {
+  const auto known = shown.find(node);
+  return std::max(shown_to_all, known == shown.end() ? 0 : known->second);
+}
+
 std::vector<SeenPosition> PositionFile::seen_of(BrokerId node) const {
   const auto known = peers.find(node);
   return known == peers.end() ? std::vector<SeenPosition>{} : known->second;
@@ -44,8 +49,9 @@ Slice PositionFile::encode() const {
     out.u64(disk);
     out.u64(position);
   }
-  out.u32(static_cast<uint32_t>(absent.size()));
-  for (const auto& [node, position] : absent) {
+  out.u64(shown_to_all);
+  out.u32(static_cast<uint32_t>(shown.size()));
+  for (const auto& [node, position] : shown) {
     out.i32(node.value);
     out.u64(position);
   }
@@ -73,9 +79,10 @@ Result<PositionFile> PositionFile::decode(ByteView bytes) {
     const uint64_t disk = in.u64();
     file.disks[disk] = in.u64();
   }
+  file.shown_to_all = in.u64();
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const BrokerId node(in.i32());
-    file.absent[node] = in.u64();
+    file.shown[node] = in.u64();
   }
   while (in.ok() && in.left() > 0) {
     const BrokerId node(in.i32());
@@ -96,7 +103,8 @@ Result<PositionFile> PositionFile::load(Task& task, Runtime& runtime) {
                      "directory is an old copy",
                      kPositionFile, read.error().text());
   // Positions grow far more slowly than this.
-  return PositionFile{static_cast<uint64_t>(std::max<int64_t>(runtime.wall_now().ms, 1)) << 10};
+  const uint64_t beyond = static_cast<uint64_t>(std::max<int64_t>(runtime.wall_now().ms, 1)) << 10;
+  return PositionFile{.own = beyond, .shown_to_all = beyond};
 }
 
 Result<> PositionFile::save(Task& task, Runtime& runtime) const {

@@ -34,10 +34,12 @@ struct PositionFile {
   /// Used directories have joined a new first one. They are an old copy if another first disk has
   /// reached this position. 0 if there are none.
   uint64_t inherited = 0;
-  /// The peers that had no link when the position last advanced, with the most that each can have
-  /// heard. So an old copy never passes its original by counting on without them.
-  std::map<BrokerId, uint64_t> absent = {};
+  /// What each peer may be told: the position that was last reached while it had a link. So an old
+  /// copy never passes its original by counting on without that peer.
+  std::map<BrokerId, uint64_t> shown = {};
+  uint64_t shown_to_all = 0;  ///< No peer can have heard more of a history that is lost.
 
+  uint64_t shown_to(BrokerId node) const;
   std::vector<SeenPosition> seen_of(BrokerId node) const;
   /// Returns whether that is news. Beyond four disks of a node, the oldest become kForgottenDisks.
   bool remember(BrokerId node, const SeenPosition& told);

@@ -307,6 +307,27 @@ TEST_F(NewFirstDisk, ACopyThatLacksOneBurstOfWritesIsNoticed) {
   EXPECT_TRUE(is_called_old(std::move(copy)));
 }
 
+TEST_F(NewFirstDisk, ACopyThatRunsWithoutItsWitnessNeverPassesTheOriginal) {
+  sim::Stream& draws = w->world.stream(sim::StreamKind::kWorkload);
+  sim::DiskImage first = sim::copy_of(w->world.disk(machine(2), 0), draws);
+  sim::DiskImage second = copy_second();
+  w->world.power_cut(machine(1));
+  w->world.power_cut(machine(2));
+  w->world.restart(machine(2));
+  ASSERT_TRUE(w->world.run_until([&] { return w->cluster.serving(2); }, 10_s));
+  w->world.run_for(500_ms);
+  w->world.power_cut(machine(0));
+  w->world.restart(machine(1));
+  ASSERT_FALSE(is_called_old(std::move(second), std::move(first)));
+  w->world.run_for(200_s);
+  w->world.power_cut(machine(2));
+  w->world.restart(machine(2));
+  w->world.run_for(5_s);
+  w->world.restart(machine(0));
+  w->world.run_for(5_s);
+  EXPECT_FALSE(w->log_lines("are an old copy").empty());
+}
+
 TEST_F(NewFirstDisk, ACopyWithoutLogsIsNoticed) {
   sim::DiskImage copy = copy_second();
   w->create_topic("t", 4, 3);

@@ -13,7 +13,8 @@ const PositionFile kFile{77,
                          {{9, 10}},
                          true,
                          11,
-                         {{BrokerId(3), 12}}};
+                         {{BrokerId(3), 12}},
+                         13};
 
 TEST(PositionFile, KeepsItsFields) {
   EXPECT_EQ(PositionFile::decode(kFile.encode().view()).value(), kFile);

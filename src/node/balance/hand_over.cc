@@ -98,6 +98,21 @@ std::optional<std::string> find_backlog(BrokerShard& shard) {
   return found;
 }
 
+bool report_lost_majority(BrokerShard& shard) {
+  for (const Partition* partition : shard.partitions())
+    if (const RaftGroup* group = partition->group();
+        group != nullptr && group->leader() == kNoBroker &&
+        partition->log().last_index() > group->commit()) {
+      shard.runtime().log().warn(
+          "node",
+          "the stop waits no longer for {}, because no majority of its replicas answers; records "
+          "that were acknowledged with acks=1 may be lost",
+          partition->log().name());
+      break;
+    }
+  return false;
+}
+
 // The wait has no limit, because the records would be lost. A leader that hears no majority steps
 // down, and that ends it too. Returns whether there was a backlog.
 bool await_backlogs(Task& task, Runtime& runtime, const OnAnyShard& on_any_shard) {
@@ -116,6 +131,7 @@ bool await_backlogs(Task& task, Runtime& runtime, const OnAnyShard& on_any_shard
             *partition);
       return partition.has_value();
     });
+    if (waited && !has_backlog) (void)on_any_shard(report_lost_majority);
     if (!has_backlog || !runtime.sleep_for(task, kHandOverPoll)) return waited;
   }
 }

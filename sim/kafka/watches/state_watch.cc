@@ -73,8 +73,8 @@ void StateWatch::blame(Violation violation, const PartitionKey& key) {
 
 // The oldest state stays, so that the operator always has one.
 void StateWatch::see_metadata_cut(LogIndex last) {
-  if (metadata_.empty()) return;
-  metadata_.erase(metadata_.upper_bound(std::max(last, metadata_.begin()->first)), metadata_.end());
+  while (metadata_.size() > 1 && metadata_.rbegin()->first > last)
+    lost_.push_back(metadata_.extract(std::prev(metadata_.end())));
 }
 
 void StateWatch::on_metadata(uint32_t broker) {

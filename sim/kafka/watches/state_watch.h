@@ -43,6 +43,7 @@ class StateWatch final : public Activity {
   const AppliedLogs& applied_;
   const LossJudge& losses_;
   MetadataStates metadata_;
+  std::vector<MetadataStates::node_type> lost_;  ///< An errand may still refer to their images.
   std::map<PartitionKey, State> newest_;
   std::map<std::pair<PartitionKey, uint32_t>, Replica> replicas_;
   /// The highest entry that each follower has acknowledged in each term.

@@ -289,7 +289,7 @@ Outcome produce_open(const Leaders& leaders, const Requests& requests, int conne
     out.latency.all.push_back(static_cast<float>(now() - line.waiting.front()));
     ++out.requests;
   };
-  const double start = now();
+  const double start = out.began = now();
   uint64_t begun = 0;
   while (out.requests < wanted) {
     while (begun < wanted && start + static_cast<double>(begun) / rate <= now()) {

@@ -32,6 +32,7 @@ struct Latencies {
 struct Outcome {
   uint64_t requests = 0;
   uint64_t bytes = 0;  ///< Batch bytes, sent or received.
+  double began = 0;    ///< When the first request of produce_open() was due.
   double seconds = 0;
   Latencies latency;
 };

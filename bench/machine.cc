@@ -234,6 +234,32 @@ double cpu_of(pid_t pid) {
   return seconds(t);
 }
 
+double compiling_of(pid_t pid) {
+  double ns = 0;
+  std::error_code ignored;
+  for (const auto& thread :
+       std::filesystem::directory_iterator(fmt::format("/proc/{}/task", pid), ignored)) {
+    std::string name;
+    std::getline(std::ifstream(thread.path() / "comm"), name);
+    if (double own = 0;
+        name.contains(" CompilerThre") && std::ifstream(thread.path() / "schedstat") >> own)
+      ns += own;
+  }
+  return ns / 1e9;
+}
+
+double count_pauses(double at) {
+  constexpr double kStep = 0.005;
+  constexpr double kLeast = 0.002;
+  double paused = 0;
+  while (now() < at) {
+    const double due = now() + kStep;
+    sleep_until(due);
+    if (const double late = now() - due; late >= kLeast) paused += late;
+  }
+  return paused;
+}
+
 double rss_of(pid_t pid) { return proc_value(pid, "status", "VmRSS:") * 1024; }
 double rss_peak_of(pid_t pid) { return proc_value(pid, "status", "VmHWM:") * 1024; }
 double written_by(pid_t pid) { return proc_value(pid, "io", "write_bytes:"); }

@@ -17,6 +17,9 @@ namespace taffrail::bench {
 /// Seconds, of a clock that only goes forward.
 double now();
 void sleep_until(double at);
+/// Sleeps until `at`, and returns for how many seconds the machine did not let this thread run.
+/// Delays under 2 ms do not count.
+double count_pauses(double at);
 
 /// CPU seconds of this process, and of the children that it has waited for.
 double own_cpu();
@@ -65,6 +68,8 @@ class Hoard {
 
 /// CPU seconds of a process so far, all threads, to the nanosecond.
 double cpu_of(pid_t pid);
+/// The part of that which the compiler threads of a JVM have taken.
+double compiling_of(pid_t pid);
 /// Its resident bytes, now and at most.
 double rss_of(pid_t pid);
 double rss_peak_of(pid_t pid);

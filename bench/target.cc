@@ -38,9 +38,10 @@ Cluster Cluster::taffrail(const Setup& setup, int nodes, const std::vector<std::
   return found(setup, nodes, all, nodes == 1 && !on_all_cores);
 }
 
-Cluster Cluster::with_defaults(const Setup& setup, int nodes) {
+Cluster Cluster::with_defaults(const Setup& setup, int nodes, std::vector<std::string> settings) {
   wait_until_idle(setup);
-  return found(setup, nodes, {"groups.first_wait_ms=1"}, /*pinned=*/false);
+  settings.emplace_back("groups.first_wait_ms=1");
+  return found(setup, nodes, settings, /*pinned=*/false);
 }
 
 Cluster Cluster::found(const Setup& setup, int nodes, const std::vector<std::string>& settings,

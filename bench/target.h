@@ -36,7 +36,8 @@ class Cluster {
   static Cluster taffrail(const Setup& setup, int nodes,
                           const std::vector<std::string>& settings = {}, bool on_all_cores = false);
   /// With a shard for each core, on all cores. Only the first rebalance of a group is not delayed.
-  static Cluster with_defaults(const Setup& setup, int nodes);
+  static Cluster with_defaults(const Setup& setup, int nodes,
+                               std::vector<std::string> settings = {});
   /// Only the leader is in ports(). With followers, the servers share all cores.
   static Cluster ceiling(const Setup& setup, const std::vector<std::string>& options = {},
                          int followers = 0);
@@ -51,6 +52,7 @@ class Cluster {
   /// A name that no topic of these brokers has.
   const std::string& topic() const { return topic_; }
   double cpu() const;
+  double compiling() const { return sum(compiling_of); }
   double rss() const;
   double rss_peak() const;
   double written() const;

@@ -336,6 +336,7 @@ std::vector<Workload> all_workloads() {
   for (Workload& w : fresh_workloads()) all.push_back(std::move(w));
   for (Workload& w : java_workloads()) all.push_back(std::move(w));
   for (Workload& w : tail_workloads()) all.push_back(std::move(w));
+  for (Workload& w : flow_workloads()) all.push_back(std::move(w));
   all.push_back(join_workload());
   all.push_back(txn_workload());
   for (Workload& w : group_workloads()) all.push_back(std::move(w));

@@ -57,6 +57,7 @@ std::vector<Workload> all_workloads();
 std::vector<Workload> broker_workloads();
 std::vector<Workload> cluster_workloads();
 std::vector<Workload> compaction_workloads();
+std::vector<Workload> flow_workloads();
 std::vector<Workload> fresh_workloads();
 std::vector<Workload> gateway_workloads();
 std::vector<Workload> group_workloads();

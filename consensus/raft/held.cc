@@ -1,10 +1,11 @@
 // write.caching: a producer is answered when a majority holds its entry in memory.
 //
 // This departs from Raft, in which a replica is counted only for entries on its disk. The commit
-// index keeps that rule, and consumers, the state machine, segments and transactions use only the
+// index keeps that rule, and the state machine, segments and transactions use only the
 // commit index. A second mark, *held*, also counts entries in memory, and is used for nothing but
-// the responses to producers. The promise (I-R18) is that every later leader has a held entry,
-// unless each replica that was counted for it stopped uncleanly before its sync, or lost its disk.
+// the responses to producers and, if the topic asks for it, to consumers (I-D14). The promise
+// (I-R18) is that every later leader has a held entry, unless each replica that was counted for it
+// stopped uncleanly before its sync, or lost its disk.
 //
 // Let entry E of term T be held, and let Y be a counted replica that keeps it. Assume that all
 // leaders after T and before term U have E. The leader of U has the vote of a counted replica X,

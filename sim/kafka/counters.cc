@@ -120,6 +120,7 @@ constexpr LeastRate kLeastRates[] = {
     {"logs compacted", 35},
     {"tombstones forgotten", 50},
     {"acknowledged from memory", 20},
+    {"read from memory", 100},
     {"doubts after caching", 20},
     {"caching switched off", 70},
     {"batches lost from memory", 340},

@@ -5,6 +5,7 @@
 
 #include "api/items.h"
 #include "base/check.h"
+#include "protocol/messages/mirror_tags.h"
 
 namespace taffrail {
 
@@ -41,6 +42,13 @@ bool has_news(const FetchSessions::Member& member, const FetchResponse::Partitio
 }
 
 }  // namespace
+
+ReadLimit limit_of(const FetchRequest& request) {
+  if (request.isolation_level == protocol::IsolationLevel::kReadCommitted)
+    return ReadLimit::kStable;
+  return request.unknown_tags.contains(protocol::kSyncedOnlyTag) ? ReadLimit::kCommitted
+                                                                 : ReadLimit::kHeld;
+}
 
 size_t partitions_in(const FetchRequest& request) {
   size_t count = 0;
@@ -91,8 +99,8 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
   }
   // The watches of former members go when they could outnumber the others.
   constexpr size_t kStaleWatches = 16;
-  const bool committed_only = request.isolation_level == protocol::IsolationLevel::kReadCommitted;
-  if (std::exchange(session.committed_only, committed_only) != committed_only ||
+  const ReadLimit limit = limit_of(request);
+  if (std::exchange(session.limit, limit) != limit ||
       session.forgotten > session.places.size() + kStaleWatches)
     unwatch(id, session);
   request.topics.clear();
@@ -144,8 +152,9 @@ FetchSessions::Verdict FetchSessions::settle(const Turn& turn, Stamp named,
           (!may_come && (partition.error_code != ErrorCode::kNone ||
                          partition.preferred_read_replica != kNoBroker)))
         answers = true;
-      else if (may_come || !is_at_end(member.asked.fetch_offset, partition.high_watermark,
-                                      partition.last_stable_offset, session.committed_only))
+      else if (may_come ||
+               !is_at_end(member.asked.fetch_offset, partition.high_watermark,
+                          partition.last_stable_offset, session.limit == ReadLimit::kStable))
         is_idle = false;
       else if (member.changed <= named && !has_news(member, partition))
         session.ready.erase(member.rank);
@@ -169,10 +178,11 @@ void FetchSessions::on_change(int32_t session, const Key& key) {
   it->second.changes->notify_all();
 }
 
-void FetchSessions::for_each_idle(const std::function<void(const Member&, bool)>& visit) const {
+void FetchSessions::for_each_idle(
+    const std::function<void(const Member&, ReadLimit)>& visit) const {
   for (const auto& [id, session] : sessions_)
     for (const Member& member : session.members)
-      if (!session.ready.contains(member.rank)) visit(member, session.committed_only);
+      if (!session.ready.contains(member.rank)) visit(member, session.limit);
 }
 
 void FetchSessions::make_ready(Session& session, Member& member) {

@@ -20,6 +20,7 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/units.h"
+#include "partition/read_limit.h"
 #include "protocol/messages/fetch.h"
 #include "runtime/sync.h"
 
@@ -99,7 +100,7 @@ class FetchSessions {
     Stamp changed = 0;  ///< When it was last made ready.
   };
   /// Visits the partitions that are not ready.
-  void for_each_idle(const std::function<void(const Member&, bool committed_only)>& visit) const;
+  void for_each_idle(const std::function<void(const Member&, ReadLimit)>& visit) const;
 
   size_t size() const { return sessions_.size(); }
   size_t partition_count() const { return partition_count_; }
@@ -118,7 +119,7 @@ class FetchSessions {
     std::map<Stamp, Member*> ready;  ///< By rank.
     Stamp clock = 0;
     int64_t rules = 0;
-    bool committed_only = false;
+    ReadLimit limit = ReadLimit::kHeld;
     bool is_watched = false;
     size_t forgotten = 0;  ///< So many watches may be left of former members.
     /// Shared, because a fetch may outlive its session.
@@ -145,6 +146,8 @@ class FetchSessions {
   uint64_t named_ = 0;
   std::vector<int32_t> unwatched_;
 };
+
+ReadLimit limit_of(const protocol::FetchRequest& request);
 
 /// Whether a fetch from `from` has nothing to read, given a partition's watermarks.
 inline bool is_at_end(Offset from, Offset high_watermark, Offset last_stable, bool committed_only) {

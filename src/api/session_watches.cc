@@ -16,7 +16,7 @@ class SessionWatch::One final : public ChangeWatch {
       bool committed_only)
       : ChangeWatch(committed_only), owner_(owner), key_(key), name_(name) {}
 
-  void on_change() override {
+  void wake() override {
     is_armed = false;
     auto tell = [session = owner_.session_, key = key_, name = name_](BrokerContext& home) {
       home.fetch_sessions().on_change(session,

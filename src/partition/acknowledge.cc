@@ -14,6 +14,7 @@ namespace {
 const NoteKind kNoteAcknowledge("partition.acknowledge");
 const NoteKind kNoteUnacknowledged("partition.unacknowledged");
 const NoteKind kNoteAcknowledgeHeld("partition.acknowledge_held");
+const NoteKind kNoteDeliverHeld("partition.deliver_held");
 const NoteKind kNoteAwaitCached("partition.await_cached");
 
 void note_outcome(const PartitionState& s, const Appended& appended, Acks acks,
@@ -111,6 +112,7 @@ void Acknowledger::end_leadership() {
   fail_all();
   held_.lower(LogIndex{});
   last_cached_ = LogIndex{};
+  delivered_end_ = Offset{};
 }
 
 size_t Acknowledger::copies_of(LogIndex index) const {
@@ -213,6 +215,24 @@ void Acknowledger::wake_held() {
     held_.raise(*reached);
   else
     held_.fail_all();
+}
+
+// I-D14: a consumer gets only what could have been acknowledged with acks=all.
+bool Acknowledger::deliver_held() {
+  const LogIndex held = held_for_all(p_).value_or(LogIndex{});
+  if (held <= p_.group->commit()) return false;
+  const Offset end = p_.log.offset_after(held);
+  if (end <= std::max(delivered_end_, p_.committed_offset)) return false;
+  p_.runtime.note(kNoteDeliverHeld, [&](Note& note) {
+    const std::string id = p_.key.text();
+    note.says("lets consumers read {} up to offset {} (entry {}), committed up to entry {}", id,
+              end.value, held.value, p_.group->commit().value)
+        .about(subject::offsets(id, p_.committed_offset.value, end.value - 1));
+  });
+  delivered_end_ = end;
+  last_cached_ = std::max(last_cached_, held);
+  if (p_.owner.on_deliver) p_.owner.on_deliver();
+  return true;
 }
 
 // A leader's log is never truncated during its term, so the entry at the index is the batch (I-D1).

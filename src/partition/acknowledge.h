@@ -46,8 +46,10 @@ class Acknowledger {
   /// See Partition::wait_acknowledged(). The caller holds a PartitionState::Use.
   std::optional<Fault> wait(Task& task, const Appended& appended, Acks acks, Instant deadline);
   LogIndex committed() const { return committed_.reached(); }
-  /// The last entry that this leadership has acknowledged from memory.
+  /// The last entry that this leadership has acknowledged or delivered from memory.
   LogIndex last_cached() const { return last_cached_; }
+  /// The end of the records that this leadership may deliver before their commit. It never falls.
+  Offset delivered_end() const { return delivered_end_; }
   /// The last entry that was or will be acknowledged for this replica's copy alone.
   LogIndex last_alone() const { return last_alone_; }
 
@@ -60,6 +62,8 @@ class Acknowledger {
   void on_progress() { progress_.notify_all(); }
   /// Wakes the fibers that wait for copies in memory, if their outcome is known.
   void wake_held();
+  /// Returns whether delivered_end() has risen.
+  [[nodiscard]] bool deliver_held();
   /// Interrupts every present wait.
   void fail_all();
   void end_leadership();
@@ -79,6 +83,7 @@ class Acknowledger {
   IndexGate durable_;
   IndexGate held_;  ///< Leader, this term: Raft::held() for min.insync.replicas.
   LogIndex last_cached_;
+  Offset delivered_end_;
   LogIndex last_alone_;
   WaitQueue progress_;  ///< A replica's durable position moved.
 };

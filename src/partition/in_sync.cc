@@ -142,6 +142,7 @@ void PartitionState::on_progress() {
   acknowledger.on_progress();
   if (role != Role::kLeader || group == nullptr) return;
   if (config.write_caching) acknowledger.wake_held();
+  if (config.delivers_cached && acknowledger.deliver_held()) wake_watches(false);
   if (!review_in_sync(*this)) rebuild_in_sync(*this);
   if (owner.on_in_sync_review) owner.on_in_sync_review(compute_in_sync());
 }

@@ -63,6 +63,7 @@ void PartitionState::configure_log() {
   log.limit_segments(static_cast<ByteCount>(std::max<int64_t>(config.segment_bytes, 1)),
                      config.compacted ? std::min(config.segment_ms, config.max_compaction_lag_ms)
                                       : config.segment_ms);
+  log.defer_syncs(config.defers_syncs());
   log.store().wal().set_erasable(key, compaction.erases());
 }
 
@@ -204,13 +205,16 @@ bool Partition::awaits_producer_table() const { return state_->snapshots.is_stat
 uint64_t Partition::entries_unsaved() const { return state_->snapshots.entries_unsaved(); }
 EntryId Partition::applied() const { return state_->applier.last(); }
 
-ReadView Partition::view() const {
+ReadView Partition::view(ReadLimit limit) const {
   const State& s = *state_;
   const Offset high =
       s.group == nullptr
           ? s.log.start_offset()
           : std::max({s.group->commit_offset(), s.log.start_offset(), s.log.prefix_offset()});
-  return {s.log_start.visible(), s.last_stable(high), high, s.log.next_offset(), s.term};
+  ReadView now{s.log_start.visible(), s.last_stable(high), high, s.log.next_offset(), s.term};
+  if (limit == ReadLimit::kHeld && s.acknowledger.delivered_end() > high)
+    now.held_from = std::exchange(now.high_watermark, s.acknowledger.delivered_end());
+  return now;
 }
 
 std::optional<Fault> Partition::check_leader(int32_t client_epoch) const {
@@ -296,7 +300,7 @@ void PartitionState::wake_watches(bool committed_only) {
   std::erase_if(change_watches, [committed_only](const std::weak_ptr<ChangeWatch>& one) {
     const std::shared_ptr<ChangeWatch> watch = one.lock();
     if (watch && watch->committed_only() != committed_only) return false;
-    if (watch) watch->on_change();
+    if (watch) watch->wake();
     return true;
   });
 }

@@ -17,6 +17,7 @@
 #include "partition/cleanup/clearance.h"
 #include "partition/producers/producers.h"
 #include "partition/producers/transactions.h"
+#include "partition/read_limit.h"
 #include "partition/state_machine.h"
 #include "partition/topic_config.h"
 #include "record/validate.h"
@@ -71,6 +72,7 @@ struct ReadView {
   Offset high_watermark;
   Offset log_end;
   Term epoch;
+  Offset held_from{INT64_MAX};  ///< With ReadLimit::kHeld, where the uncommitted records begin.
 };
 
 enum class Acks : int8_t { kAll = -1, kNone = 0, kLeader = 1 };
@@ -93,36 +95,34 @@ struct PendingAppend {
   std::optional<Faulty<Appended>> result;  ///< Once it is done.
 };
 
-/// Wakes a long poll when a watched partition may have more data or has lost its leadership.
-class FetchWatch {
+/// Hears that a watched partition may have more data, or has lost its leadership.
+class ChangeWatch {
  public:
   /// `committed_only`: only data below the last stable offset counts.
-  explicit FetchWatch(bool committed_only = false) : committed_only_(committed_only) {}
+  explicit ChangeWatch(bool committed_only) : committed_only_(committed_only) {}
+  virtual ~ChangeWatch() = default;
   bool committed_only() const { return committed_only_; }
+  /// It must not wait, or call the partition.
+  virtual void wake() = 0;
+
+ private:
+  bool committed_only_;
+};
+
+/// The watch of a long poll.
+class FetchWatch final : public ChangeWatch {
+ public:
+  explicit FetchWatch(bool committed_only = false) : ChangeWatch(committed_only) {}
   /// Errors: kTimedOut, kCancelled. Returns at once if something happened since the last wait.
   Result<> wait(Task& task, Instant deadline);
-  void wake() {
+  void wake() override {
     woken_ = true;
     queue_.notify_all();
   }
 
  private:
-  bool committed_only_;
   bool woken_ = false;
   WaitQueue queue_;
-};
-
-/// Hears once of the next event that would wake a FetchWatch.
-class ChangeWatch {
- public:
-  explicit ChangeWatch(bool committed_only) : committed_only_(committed_only) {}
-  virtual ~ChangeWatch() = default;
-  bool committed_only() const { return committed_only_; }
-  /// It must not wait, or call the partition.
-  virtual void on_change() = 0;
-
- private:
-  bool committed_only_;
 };
 
 class Mirroring;
@@ -188,7 +188,7 @@ class Partition {
   BrokerId leader() const;  ///< kNoBroker if unknown.
   Term epoch() const;
   std::vector<BrokerId> in_sync() const;  ///< The ISR; empty unless this replica leads.
-  ReadView view() const;
+  ReadView view(ReadLimit limit = ReadLimit::kCommitted) const;
   /// Compares a client's epoch (-1: not given) with ours, and asks for leadership.
   std::optional<Fault> check_leader(int32_t client_epoch) const;
 
@@ -239,12 +239,11 @@ class Partition {
                                             ByteCount max, bool at_least_one,
                                             std::vector<AbortedTransaction>& aborted,
                                             LocatedBatches* in_files = nullptr);
-  /// Bytes readable from `from` below the high watermark, or below the last stable offset, as far
-  /// as is known without reading; for min_bytes.
-  ByteCount readable_bytes(Offset from, bool committed_only = false) const;
+  /// Bytes readable from `from`, as far as is known without reading; for min_bytes.
+  ByteCount readable_bytes(Offset from, ReadLimit limit = ReadLimit::kCommitted) const;
   void watch(FetchWatch& watch);
   void unwatch(FetchWatch& watch);
-  /// A watch that is destroyed before the change hears nothing.
+  /// Wakes `watch` at the next change only, unless it is destroyed before.
   void watch_once(std::weak_ptr<ChangeWatch> watch);
 
   /// The state of share groups in this partition (partition/queues/queues.h).
@@ -329,6 +328,8 @@ class Partition {
   /// that it acknowledges.
   std::function<void(const Entry&)> on_append;
   std::function<void(const Appended&, Acks, bool from_memory)> on_acknowledge;
+  /// For checkers: called when consumers may read more records before their commit.
+  std::function<void()> on_deliver;
   /// For checkers: called whenever the leader has reviewed in_sync(), with a fresh computation.
   std::function<void(const std::vector<BrokerId>& fresh)> on_in_sync_review;
 

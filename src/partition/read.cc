@@ -109,14 +109,22 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
   // so, but they may be committed before this replica has applied it.
   const bool may_hide =
       s.tiering.cold != nullptr && from >= s.applier.next_offset() && !s.tiering.applied();
-  if (in_files != nullptr && !may_hide) {
-    *in_files = s.log.locate_batches(task, from, view.high_watermark, max);
+  // A file is sent later, when an uncommitted batch may have been cut off.
+  if (in_files != nullptr && !may_hide && from < view.held_from) {
+    *in_files =
+        s.log.locate_batches(task, from, std::min(view.high_watermark, view.held_from), max);
     if (!in_files->ranges.empty()) {
       CHECK(in_files->next_offset <= view.high_watermark, "I-D3 no early read");
       return std::vector<Slice>{};
     }
   }
+  // Another leader may have replaced the uncommitted batches during a wait.
+  const auto is_replaced = [&] {
+    return view.held_from < view.high_watermark && s.term != view.epoch;
+  };
+  if (is_replaced()) return std::unexpected(s.not_leader());
   Result<std::vector<Slice>> batches = s.log.read_batches(task, from, view.high_watermark, max);
+  if (is_replaced()) return std::unexpected(s.not_leader());
   if (is_cold(*this, from))
     return read_cold(task, s, from, view.high_watermark, max, at_least_one, nullptr);
   if (!batches) {
@@ -127,29 +135,32 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
   if (may_hide && !batches->empty())
     if (const auto first = BatchView::of(batches->front()); first && first->record_count() == 0)
       return std::vector<Slice>{};
-  // Leadership may have been lost and the log truncated during the read, but data below the view's
-  // watermark is committed and stays valid.
   if (!at_least_one && batches->size() == 1 && batches->front().size() > max)
     return std::vector<Slice>{};
   return *std::move(batches);
 }
 
-ByteCount Partition::readable_bytes(Offset from, bool committed_only) const {
+ByteCount Partition::readable_bytes(Offset from, ReadLimit limit) const {
   const State& s = *state_;
-  const ReadView now = view();
-  const Offset end = committed_only ? now.last_stable : now.high_watermark;
+  const ReadView now = view(limit);
+  const Offset end = limit == ReadLimit::kStable ? now.last_stable : now.high_watermark;
   if (from >= end || from < now.log_start) return 0;
   const Offset local = s.tiering.local_start();
   // No wait for min_bytes would add to a loaded block.
   if (from < local) return ask_to_load(s.owner, from) == ColdReads::Load::kReady ? INT32_MAX : 0;
-  // Everything committed that is not measured exactly counts by its share of offsets: enough to
-  // decide whether a long poll has waited for its min_bytes.
-  const ByteCount committed = s.log.committed_size_bytes();
-  const int64_t all = std::max<int64_t>(now.high_watermark - local, 1);
-  const int64_t wanted = end - from;
-  return std::max<ByteCount>(
-      1, static_cast<ByteCount>(static_cast<unsigned __int128>(committed) *
-                                static_cast<uint64_t>(wanted) / static_cast<uint64_t>(all)));
+  // What is not measured exactly counts by its share of offsets: enough to decide whether a long
+  // poll has waited for its min_bytes.
+  const auto share = [&](ByteCount bytes, Offset first, Offset last) -> ByteCount {
+    const int64_t wanted = std::min(end, last) - std::max(from, first);
+    if (wanted <= 0) return 0;
+    return static_cast<ByteCount>(static_cast<unsigned __int128>(bytes) *
+                                  static_cast<uint64_t>(wanted) /
+                                  static_cast<uint64_t>(last - first));
+  };
+  const Offset committed = std::min(now.high_watermark, now.held_from);
+  ByteCount bytes = share(s.log.committed_size_bytes(), local, committed);
+  if (end > committed) bytes += share(s.log.uncommitted_bytes(), committed, now.log_end);
+  return std::max<ByteCount>(1, bytes);
 }
 
 Offset PartitionState::last_stable(Offset high_watermark) const {

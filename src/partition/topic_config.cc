@@ -152,6 +152,10 @@ constexpr std::array kKeys = {
                    "Whether a batch is appended only if its base offset is the offset at which the "
                    "log ends. The schema registry sets it on its topic. Ordinary producers and "
                    "transactions cannot write to such a topic."},
+    TopicConfigKey{kDeliverCachedConfig, kBoolean, "false", "", true,
+                   "Whether consumers with read_uncommitted get a record when a majority of the "
+                   "replicas has it in memory. It needs write.caching, and delays syncs by up to 5 "
+                   "ms. A consumer may then have read a record that a crash loses."},
     TopicConfigKey{"taffrail.retention.paused", kBoolean, "false", "", true,
                    "If true, retention and compaction delete no records of this topic. "
                    "`backup restore` sets it."},
@@ -403,6 +407,9 @@ Duration TopicConfig::caching_age_max() const {
   return Duration::from_ms(std::clamp<int64_t>(flush_ms, 0, kAgeMaxMs));
 }
 
+// With a lower limit, the delay itself would often end the counting from memory.
+bool TopicConfig::defers_syncs() const { return delivers_cached && caching_age_max() >= 50_ms; }
+
 TopicConfig TopicConfig::from(const ConfigMap& set) {
   TopicConfig out;
   const auto number = [&](std::string_view name, auto& field) {
@@ -431,6 +438,7 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
     out.dirty_permille = static_cast<uint32_t>(*ratio * 1000);
   out.check_offsets = is_config_true(set, kCheckOffsetsConfig);
   out.write_caching = is_config_true(set, kWriteCachingConfig);
+  out.delivers_cached = is_config_true(set, kDeliverCachedConfig);
   out.keeps_unfinished = is_config_true(set, kShareRetainConfig);
   out.obeys_share_headers = is_config_true(set, kShareHeadersConfig);
   out.is_backed_up = is_config_true(set, "taffrail.backup");

@@ -27,6 +27,7 @@ enum class ConfigType : uint8_t {  // Kafka's numbers (DescribeConfigs v3+).
 };
 
 inline constexpr std::string_view kWriteCachingConfig = "write.caching";
+inline constexpr std::string_view kDeliverCachedConfig = "taffrail.deliver.cached";
 
 struct TopicConfigKey {
   std::string_view name;
@@ -111,6 +112,7 @@ struct TopicConfig {
   bool validates_keys = false;    ///< confluent.key.schema.validation.
   bool validates_values = false;  ///< confluent.value.schema.validation.
   bool write_caching = false;
+  bool delivers_cached = false;  ///< taffrail.deliver.cached.
   int64_t flush_ms = INT64_MAX;
   bool keeps_unfinished = false;       ///< taffrail.share.retain.
   bool obeys_share_headers = false;    ///< taffrail.share.headers.
@@ -133,6 +135,8 @@ struct TopicConfig {
   /// A replica is counted from memory while its oldest unsynced entry is younger than this. Zero
   /// if the topic acknowledges only synced records.
   Duration caching_age_max() const;
+  /// Whether batches outside transactions may wait for others before their sync.
+  bool defers_syncs() const;
   bool compacts() const { return compacted && compaction_allowed; }
 
   static TopicConfig from(const ConfigMap& set);

@@ -1,6 +1,5 @@
-// Writes that bypass the page cache. Large writes, and whole blocks synced at once, are not read
-// back from it: log tails are in memory. Caching them would cost a copy into untouched pages and
-// evict pages that are read.
+// Writes that bypass the page cache. Caching costs a copy into untouched pages, and evicts pages
+// that are read. That pays only for records that arrive at a moderate rate (CacheAllowance).
 #pragma once
 
 #include <atomic>

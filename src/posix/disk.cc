@@ -113,8 +113,30 @@ std::unexpected<Error> sync_failure(int error, const std::string& path) {
 
 }  // namespace
 
-PosixFile::PosixFile(DiskQueue& queue, Counters& counters, Fd fd, std::string path)
-    : queue_(queue), counters_(counters), fd_(std::move(fd)), path_(std::move(path)) {}
+// Direct writes spend the allowance too, so that a steady high rate has none that are cached.
+bool CacheAllowance::take(uint64_t bytes, Instant now) {
+  constexpr int64_t kNsPerByte = 5;  // 200 MB/s.
+  constexpr Duration kBurst = 250_ms;
+  spent_until_ =
+      std::min(std::max(spent_until_, now) + Duration{static_cast<int64_t>(bytes) * kNsPerByte},
+               now + kBurst * 2);
+  return spent_until_ <= now + kBurst;
+}
+
+PosixFile::PosixFile(DiskQueue& queue, Counters& counters, CacheAllowance& allowance, Fd fd,
+                     std::string path)
+    : queue_(queue),
+      counters_(counters),
+      allowance_(allowance),
+      fd_(std::move(fd)),
+      path_(std::move(path)) {}
+
+DirectWrites* PosixFile::way_for(std::span<const ByteView> parts) {
+  if (!caches_writes_) return &direct_;
+  uint64_t bytes = 0;
+  for (const ByteView part : parts) bytes += part.size();
+  return allowance_.take(bytes, monotonic_now()) ? nullptr : &direct_;
+}
 
 void PosixFile::count_write(const DiskOp& op) {
   ++counters_.disk_writes;
@@ -127,7 +149,7 @@ Result<> PosixFile::write_at(Task& task, uint64_t position, std::span<const Byte
   DiskOp op;
   op.kind = DiskOp::Kind::kWrite;
   op.fd = fd_.get();
-  op.direct = &direct_;
+  op.direct = way_for(parts);
   op.position = position;
   op.parts = parts;
   queue_.run(task, op);
@@ -178,7 +200,7 @@ Result<> PosixFile::write_and_sync(Task& task, uint64_t position, std::span<cons
   DiskOp op;
   op.kind = DiskOp::Kind::kWriteAndSync;
   op.fd = fd_.get();
-  op.direct = &direct_;
+  op.direct = way_for(parts);
   op.position = position;
   op.parts = parts;
   uint64_t end = position;
@@ -334,7 +356,7 @@ Result<std::unique_ptr<File>> PosixDisk::open(Task& task, std::string_view path,
     return fail(Errc::kIo,
                 fmt::format("{}: {}", errno_text(error), explain_denied_write(root_, name)));
   if (error != 0) return file_failure(error, "open", path);
-  return std::make_unique<PosixFile>(queue_, counters_, std::move(fd), std::move(name));
+  return std::make_unique<PosixFile>(queue_, counters_, allowance_, std::move(fd), std::move(name));
 }
 
 Result<> PosixDisk::remove(Task& task, std::string_view path) {

@@ -13,9 +13,20 @@
 
 namespace taffrail::posix {
 
+/// Decides whether a shard's records are written through the page cache. Above some rate, the copy
+/// and the new pages cost more than readers gain.
+class CacheAllowance {
+ public:
+  bool take(uint64_t bytes, Instant now);
+
+ private:
+  Instant spent_until_;
+};
+
 class PosixFile final : public File {
  public:
-  PosixFile(DiskQueue& queue, Counters& counters, Fd fd, std::string path);
+  PosixFile(DiskQueue& queue, Counters& counters, CacheAllowance& allowance, Fd fd,
+            std::string path);
 
   using File::write_at;
   Result<> write_at(Task& task, uint64_t position, std::span<const ByteView> parts) override;
@@ -27,6 +38,7 @@ class PosixFile final : public File {
   Result<bool> punch(Task& task, uint64_t position, uint64_t size) override;
   Result<uint64_t> link_count(Task& task) override;
   Result<uint64_t> size(Task& task) override;
+  void cache_writes() override { caches_writes_ = true; }
   ByteCount write_unit() const override { return direct_.takes_sectors() ? 512 : 4096; }
 
   /// Returns when a range is in the page cache, so that sendfile does not stop the loop for a disk.
@@ -37,12 +49,15 @@ class PosixFile final : public File {
   const std::string& path() const { return path_; }
 
  private:
+  DirectWrites* way_for(std::span<const ByteView> parts);
   void count_write(const DiskOp& op);
 
   DiskQueue& queue_;
   Counters& counters_;
+  CacheAllowance& allowance_;
   Fd fd_;
   DirectWrites direct_;
+  bool caches_writes_ = false;
   uint64_t written_end_ = 0;  ///< All bytes before this were written through this object.
   std::string path_;
 };
@@ -74,6 +89,7 @@ class PosixDisk final : public Disk {
 
   DiskQueue& queue_;
   Counters& counters_;
+  CacheAllowance allowance_;
   Logger& log_;
   int root_;
   Instant quiet_until_{};  ///< The log has been told of missing descriptors.

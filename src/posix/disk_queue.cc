@@ -1,5 +1,6 @@
 #include "posix/disk_queue.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -118,7 +119,12 @@ void stand_back_from_loops() {
 void perform(DiskOp& op) {
   switch (op.kind) {
     case DiskOp::Kind::kWrite:
-      return write_all(op);
+      write_all(op);
+      // Dirty pages would pile up until a checkpoint, whose sync would then hold up all others.
+      if (op.direct == nullptr && op.bytes >= DirectWrites::kWorthSplitting)
+        (void)sync_file_range(op.fd, static_cast<off_t>(op.position), static_cast<off_t>(op.bytes),
+                              SYNC_FILE_RANGE_WRITE);
+      return;
     case DiskOp::Kind::kRead:
       return read_all(op);
     case DiskOp::Kind::kSync:

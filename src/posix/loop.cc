@@ -125,7 +125,8 @@ void Loop::run_until(const std::function<bool()>& done) {
 void Loop::round() {
   ++counters_.rounds;
   send_outbox();
-  const bool busy = has_ready() || waiting_.load(std::memory_order_relaxed);
+  const bool busy = has_ready() || (has_background() && now_ >= background_at_) ||
+                    waiting_.load(std::memory_order_relaxed);
   const bool polling = poll_before_sleep_.ns > 0 && now_ - last_useful_ < poll_before_sleep_;
   const bool idle = !busy && !polling;
   if (idle) give_back_memory();
@@ -137,10 +138,28 @@ void Loop::round() {
   // Low-priority fibers have long turns, so poll the kernel after each.
   int others = 0;
   while (others < kResumesPerRound && run_one() && !ran_low_priority()) ++others;
-  if (!has_ready() || handed_over_ == 0)
-    background_work_ = {};
+  if (take_writes()) written_at_ = now_;
+  if (has_background()) take_background_turn();
+  if ((!has_ready() && !has_background()) || handed_over_ == 0)
+    low_priority_work_ = {};
   else if (others == 0)
     share_core();
+}
+
+// Beside writes, each turn is followed by a pause three times as long. The loop then sleeps, which
+// also leaves the core to the disk's threads. Ready fibers go first, but not without end.
+void Loop::take_background_turn() {
+  constexpr Duration kWritesWithin = 10_ms;
+  constexpr Duration kPauseMax = 10_ms;
+  constexpr Duration kOverdue = 300_us;
+  const Instant began = monotonic_now();
+  if (began < background_at_ + (has_ready() ? kOverdue : Duration{})) return;
+  send_outbox();
+  run_background();
+  const Instant ended = monotonic_now();
+  background_at_ = ended;
+  if (ended < written_at_ + kWritesWithin)
+    background_at_ = ended + std::min((ended - began) * 3, kPauseMax);
 }
 
 // A disk's thread on this core must not wait for our time slice while we do only low-priority work.
@@ -148,9 +167,9 @@ void Loop::round() {
 // if that work goes on, and not after the short turns in which the write-ahead log gathers a group.
 void Loop::share_core() {
   constexpr Duration kWorkMax = 50_us;
-  background_work_ = background_work_ + (monotonic_now() - now_);
-  if (background_work_ < kWorkMax) return;
-  background_work_ = {};
+  low_priority_work_ = low_priority_work_ + (monotonic_now() - now_);
+  if (low_priority_work_ < kWorkMax) return;
+  low_priority_work_ = {};
   sched_yield();
 }
 
@@ -194,7 +213,8 @@ void Loop::wait_for_events(bool sleep) {
   const timespec* limit = &timeout;
   if (sleep) {
     ++counters_.sleeps;
-    const Instant deadline = next_deadline();
+    const Instant deadline =
+        std::min(next_deadline(), has_background() ? background_at_ : Instant::never());
     if (deadline == Instant::never()) {
       limit = nullptr;
     } else {

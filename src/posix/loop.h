@@ -84,6 +84,7 @@ class Loop final : public Scheduler {
   void send_outbox();
   void round();
   void share_core();
+  void take_background_turn();
   bool fall_asleep();
   void wait_for_events(bool sleep);
   int ask_kernel(std::span<epoll_event> into, const timespec* limit);
@@ -98,8 +99,10 @@ class Loop final : public Scheduler {
   Instant now_;
   Instant last_useful_;
   Instant trim_at_;
+  Instant written_at_;     // When clients last wrote.
+  Instant background_at_;  // No background fiber runs earlier.
   uint64_t trims_ = 0;
-  Duration background_work_;  // Since the last yield: see share_core().
+  Duration low_priority_work_;  // Since the last yield: see share_core().
   size_t free_after_trim_ = 0;
   LargeBlocks large_blocks_;
   bool trimming_ = false;  // Some of the fibers have not been looked at.

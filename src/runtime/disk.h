@@ -74,6 +74,8 @@ class File {
   /// How many hard links the file has.
   virtual Result<uint64_t> link_count(Task& task) = 0;
   virtual Result<uint64_t> size(Task& task) = 0;
+  /// Says that consumers will read what is written from now on, so free memory may keep it.
+  virtual void cache_writes() {}
   /// A write of new bytes that ends at a multiple of this waits for nothing to be read from the
   /// disk. At most 4096.
   virtual ByteCount write_unit() const { return 512; }

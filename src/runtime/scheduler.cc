@@ -104,6 +104,7 @@ void Scheduler::spawn(Scope& scope, std::string name, std::function<void(Task&)>
 }
 
 void Scheduler::add_ready(Task& task) {
+  if (task.background_ && uses_priorities_) return background_.push(task);
   const bool was_idle = !has_ready();
   (task.low_priority_ && uses_priorities_ ? low_priority_ : ready_).push(task);
   if (was_idle) on_ready();
@@ -151,18 +152,33 @@ bool Scheduler::run_one() {
   Queue& queue = ran_low_priority_ ? low_priority_ : ready_;
   const size_t count = queue.size();
   if (count == 0) return false;
-  Task* task = &queue.take(count == 1 ? 0 : pick(count));
-  if (task->held_until_ != Instant{}) [[unlikely]] {
-    // It stays ready, so nothing but the timer brings it back.
-    set_deadline(*task, std::exchange(task->held_until_, Instant{}));
-    return true;
-  }
-  task->stack_ = Task::Stack::kUsed;
-  running_ = task;
-  task->fiber_.resume();
-  running_ = nullptr;
-  if (task->fiber_.finished()) finish(*task);
+  run(queue.take(count == 1 ? 0 : pick(count)));
   return true;
+}
+
+void Scheduler::run(Task& task) {
+  // It stays ready, so nothing but the timer brings it back.
+  if (task.held_until_ != Instant{}) [[unlikely]]
+    return set_deadline(task, std::exchange(task.held_until_, Instant{}));
+  task.has_run_ = true;
+  running_ = &task;
+  task.fiber_.resume();
+  running_ = nullptr;
+  if (task.fiber_.finished()) return finish(task);
+  if (task.in_untrimmed_ != 0) return;
+  untrimmed_.push_back(&task);
+  task.in_untrimmed_ = untrimmed_.size();
+}
+
+void Scheduler::remove_untrimmed(Task& task) {
+  const size_t place = std::exchange(task.in_untrimmed_, 0);
+  if (place == 0) return;
+  Task* const last = untrimmed_.back();
+  untrimmed_.pop_back();
+  to_trim_ = std::min(to_trim_, untrimmed_.size());
+  if (last == &task) return;
+  untrimmed_[place - 1] = last;
+  last->in_untrimmed_ = place;
 }
 
 void Scheduler::finish(Task& task) {
@@ -175,7 +191,7 @@ void Scheduler::finish(Task& task) {
   if (scope.empty() && !unwinding_)
     for (Task* joiner : scope.joiners_)
       joiner->scheduler_.make_ready(*joiner, Task::Wake::kNotified);
-  if (to_trim_ == task.in_all_) ++to_trim_;
+  remove_untrimmed(task);
   tasks_.erase(task.in_all_);
 }
 
@@ -275,17 +291,14 @@ Result<> Scheduler::sleep_until(Task& task, Instant deadline) {
 
 bool Scheduler::trim_stacks(size_t count) {
   CHECK(running_ == nullptr, "a fiber's stack is in use while it runs");
-  if (to_trim_ == tasks_.end()) to_trim_ = tasks_.begin();
-  for (; count > 0 && to_trim_ != tasks_.end(); ++to_trim_, --count) {
-    Task& task = *to_trim_;
-    if (task.stack_ == Task::Stack::kSeen) {
-      task.fiber_.trim_stack();
-      task.stack_ = Task::Stack::kTrimmed;
-    } else if (task.stack_ == Task::Stack::kUsed) {
-      task.stack_ = Task::Stack::kSeen;
-    }
+  if (to_trim_ == 0) to_trim_ = untrimmed_.size();
+  for (; count > 0 && to_trim_ > 0; --count) {
+    Task& task = *untrimmed_[--to_trim_];
+    if (std::exchange(task.has_run_, false)) continue;
+    task.fiber_.trim_stack();
+    remove_untrimmed(task);
   }
-  return to_trim_ != tasks_.end();
+  return to_trim_ > 0;
 }
 
 void Scheduler::unwind_all() {
@@ -306,6 +319,7 @@ void Scheduler::unwind(Task& task) {
   }
   ready_.remove(task);
   low_priority_.remove(task);
+  background_.remove(task);
   finish(task);
 }
 

@@ -56,6 +56,7 @@ class Task {
   friend class Scope;
   friend class WaitQueue;
   friend class LowPriority;
+  friend class Background;
   friend class Sweep;
   enum class Wake : uint8_t { kNone, kNotified, kTimer, kCancel };
 
@@ -78,19 +79,16 @@ class Task {
   Instant deadline_ = Instant::never();  ///< It is never() unless the fiber waits or is held.
   Instant held_until_{};                 ///< See Scheduler::hold().
   size_t in_timers_ = 0;                 ///< Its place among the timers, from 1; 0: none.
+  size_t in_untrimmed_ = 0;  ///< Its place in that list, from 1; 0: its stack is trimmed.
   Wake wake_ = Wake::kNone;
   bool parked_ = false;
   bool interruptible_ = false;
   bool sweeping_ = false;
   bool low_priority_ = false;
+  bool background_ = false;
   bool cancelled_ = false;
   bool unwinding_ = false;
-  enum class Stack : uint8_t {
-    /// For trim_stacks().
-    kUsed,
-    kSeen,
-    kTrimmed
-  } stack_ = Stack::kUsed;
+  bool has_run_ = true;  ///< Since trim_stacks() last looked at it.
 };
 
 /// Gives a fiber low priority while this object lives: other ready fibers run first. For long work
@@ -106,6 +104,23 @@ class LowPriority {
  private:
   Task& task_;
   bool before_;
+};
+
+/// Makes a fiber background work while this object lives. While clients write, all such fibers of a
+/// loop together get a quarter of its time, so a turn should take about 0.1 ms.
+class Background {
+ public:
+  explicit Background(Task& task) : task_(task), before_(std::exchange(task.background_, true)) {}
+  ~Background() { task_.background_ = before_; }
+  Background(const Background&) = delete;
+  Background& operator=(const Background&) = delete;
+  /// Work whose backlog grows has no limit, and only low priority.
+  void set_behind(bool is_behind) { task_.background_ = !is_behind; }
+
+ private:
+  Task& task_;
+  bool before_;
+  LowPriority low_priority_{task_};
 };
 
 /// Marks a fiber that reads through whole logs in the background while this object lives. It has
@@ -162,7 +177,10 @@ class Scheduler {
 
   /// Runs one ready fiber until it waits or ends; false if none is ready.
   bool run_one();
+  /// Neither this nor run_one() sees background fibers, once the scheduler uses priorities.
   bool has_ready() const { return ready_.size() + low_priority_.size() > 0; }
+  /// Tells the loop that clients write, whose latency background work must spare.
+  void note_write() { has_writes_ = true; }
   /// The earliest deadline of any waiting fiber; never() if there is none.
   Instant next_deadline() const;
   /// Makes ready every fiber whose deadline is at or before `now`.
@@ -182,7 +200,7 @@ class Scheduler {
   size_t fiber_count() const { return tasks_.size(); }
   /// Counts every fiber that was spawned so far.
   uint64_t fibers_started() const { return next_id_ - 1; }
-  /// Looks at up to `count` fibers; those that have not run since they were looked at last give
+  /// Looks at up to `count` untrimmed fibers; those that have not run since the last look give
   /// back what their stacks do not use. False once it has seen them all; the next call begins anew.
   /// From outside any fiber, and for the real world: ten thousand quiet connections weigh half as
   /// much.
@@ -203,6 +221,11 @@ class Scheduler {
   void use_priorities() { uses_priorities_ = true; }
   /// Whether run_one() last ran a low-priority fiber.
   bool ran_low_priority() const { return ran_low_priority_; }
+  bool has_background() const { return background_.size() > 0; }
+  /// Runs the background fiber that has waited longest. There must be one.
+  void run_background() { run(background_.take(0)); }
+  /// Whether note_write() was called since the last call of this.
+  bool take_writes() { return std::exchange(has_writes_, false); }
 
  private:
   /// Fibers that are ready, the longest waiting first.
@@ -221,7 +244,9 @@ class Scheduler {
   friend class WaitQueue;
   friend class Scope;
   void make_ready(Task& task, Task::Wake why);
+  void run(Task& task);
   void finish(Task& task);
+  void remove_untrimmed(Task& task);
   void unwind(Task& task);
   void add_ready(Task& task);
 
@@ -243,10 +268,12 @@ class Scheduler {
   std::shared_ptr<StackPool> stacks_;
   uint64_t next_id_ = 1;
   std::list<Task> tasks_;  // In order of birth.
-  std::list<Task>::iterator to_trim_ =
-      tasks_.end();  // The next task for trim_stacks(); end() means start over.
+  std::vector<Task*> untrimmed_;
+  size_t to_trim_ = 0;  ///< So many of them are left for this round of trim_stacks().
   Queue ready_;
   Queue low_priority_;
+  Queue background_;
+  bool has_writes_ = false;
   uint32_t favoured_ = 0;  ///< Fibers that ran while low-priority ones were ready.
   bool uses_priorities_ = false;
   bool ran_low_priority_ = false;

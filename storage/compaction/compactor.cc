@@ -24,6 +24,7 @@ using namespace roaring;  // NOLINT(google-build-using-namespace)
 
 constexpr ByteCount kPassReadBytes = 256_KiB;
 constexpr size_t kPassReadEntries = 1024;
+constexpr uint32_t kRecordsPerTurn = 256;
 /// A pass takes at most so many times the records that the map holds keys.
 constexpr uint64_t kClassesMax = 16;
 
@@ -61,6 +62,7 @@ class Compactor {
   Result<> choose_end();
   Result<> end_after_records(uint64_t most);
   Result<> pause(ByteCount bytes = 0);
+  Result<> count_records(uint32_t count);
   Result<> for_entries(const Stretch& stretch, const EntryVisitor& visit);
   Result<> for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& visit);
   Result<RecordWalk> open_whole(const BatchView& batch);
@@ -85,7 +87,11 @@ class Compactor {
   const Offset clean_point_ = log_.prefix_offset();
   const Offset start_ = log_.start_offset();
   const uint64_t seed_ = runtime_.random().next();
+  const ByteCount began_with_ = log_.size_bytes();
 
+  Background background_{task_};
+  uint32_t pauses_ = 0;
+  uint32_t records_in_turn_ = 0;
   CodecLimits limits_;
   CodecScratch scratch_;
   Offset next_offset_ = clean_point_;  ///< The offset after pass_.last.
@@ -173,11 +179,20 @@ Result<> Compactor::pause(ByteCount bytes) {
     const int64_t ns = static_cast<int64_t>(bytes) * 1'000'000'000 / plan_.bytes_per_second;
     TRY(runtime_.sleep_for(task_, Duration{ns}));
   }
+  // A pass must take less time than the producers need to write as much again.
+  if (pauses_++ % 64 == 0)
+    background_.set_behind(log_.size_bytes() > began_with_ + began_with_ / 2);
+  records_in_turn_ = 0;
   task_.scheduler().yield(task_);
   if (task_.cancelled()) return fail(Errc::kCancelled);
   if (log_.prefix() != prefix_ || log_.compacted() != old_)
     return fail(Errc::kBusy, "the start of the log moved during compaction");
   return {};
+}
+
+Result<> Compactor::count_records(uint32_t count) {
+  records_in_turn_ += count;
+  return records_in_turn_ < kRecordsPerTurn ? Result<>() : pause();
 }
 
 Result<> Compactor::for_entries(const Stretch& stretch, const EntryVisitor& visit) {
@@ -239,6 +254,7 @@ Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& 
         stretch.survivors.add(number);
       else if (const KeyHash key = KeyHash::of(*record->key, seed_); keys.holds(key))
         TRY(visit(key, number));
+      TRY(count_records(1));
     }
     return {};
   };
@@ -372,6 +388,7 @@ Result<> Compactor::write(const Stretch& stretch) {
                                uint64_t number) -> Result<> {
     if (batch == nullptr) return writer_.add(task_, entry);
     Slice kept = TRY(what_stays(stretch, entry, *batch, number));
+    TRY(count_records(static_cast<uint32_t>(batch->record_count())));
     if (!kept.empty() && batch->is_transactional() && !batch->is_control())
       unmarked_.insert(batch->producer_id());
     // A reader moves on by the batches that it gets: without the last one it never reaches the end.

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "record/batch.h"
 #include "storage/compaction/compacted_file.h"
 #include "storage/log/parts.h"
 #include "storage/log/tail_cache.h"
@@ -16,6 +17,12 @@ namespace {
 
 const NoteKind kNoteCachingFlag("log.caching_flag");
 const NoteKind kNoteLogStart("log.start");
+
+bool is_plain_batch(const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kBatch) return false;
+  const std::optional<BatchView> batch = BatchView::of(entry.payload);
+  return batch && !batch->is_transactional();
+}
 
 Log::Place frame_place(const Store& store, WalPosition at) {
   return {wal_segment_path(store.options().directory, at.segment), at.segment, at.offset};
@@ -44,13 +51,17 @@ std::string Log::name() const {
 WalSequence Log::append(std::span<const Entry> entries) {
   if (entries.empty()) return last_sequence();
 
+  if (entries.back().meta.kind == EntryKind::kBatch) store_.runtime().scheduler().note_write();
   WalSequence sequence = store_.wal().last();
   for (const Entry& entry : entries) {
     CHECK(entry.meta.offset_count >= 0, "I-S2 offsets never fall");
     const uint32_t crc = entry.crc ? *entry.crc : crc32c(entry.payload.view());
     ++sequence;
     const Slice& kept = tail_.append(entry, sequence, crc);
-    frames_.queue({.meta = entry.meta, .payload = kept, .payload_crc = crc});
+    frames_.queue({.meta = entry.meta,
+                   .payload = kept,
+                   .payload_crc = crc,
+                   .may_wait = defers_syncs_ && is_plain_batch(entry)});
     if (promise_.follow_config()) frames_.record_promise();
   }
 

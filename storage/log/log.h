@@ -115,6 +115,8 @@ class Log {
   /// entries that are not synced. A start that finds it puts the log in doubt (I-S19).
   /// Store::close() clears it.
   void set_caching(bool on);
+  /// Lets batches outside transactions wait for other frames before their sync.
+  void defer_syncs(bool on) { defers_syncs_ = on; }
   /// The flag is set, and the flag, the term and the promised membership are all durable.
   bool caching_is_durable() const;
   /// The sequence that makes everything done to this log so far durable.
@@ -129,6 +131,8 @@ class Log {
   LogIndex committed() const { return outline_.committed(); }
   /// The Kafka offset after committed().
   Offset committed_offset() const;
+  /// The Kafka offset after an entry that is not in a segment yet.
+  Offset offset_after(LogIndex index) const;
 
   /// Reading starts at Kafka offset `start`, and the log at entry `first` (an applied command of
   /// the log itself: every replica comes to the same), which begins at `first_offset`, at or below
@@ -315,7 +319,6 @@ class Log {
     bool stops = false;
   };
 
-  Offset offset_after(LogIndex index) const;
   bool in_hole(LogIndex index) const;
   /// The repaired entries from the log's start on that no chunk of a segment describes, ascending.
   std::vector<ChunkRef> patched_chunks() const;
@@ -351,6 +354,7 @@ class Log {
   LogPromise& promise_;
   SnapshotFile& snapshot_;
   LogFrames& frames_;
+  bool defers_syncs_ = false;
   std::string name_;
 };
 

@@ -290,6 +290,7 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
 // Each chunk is looked up anew: segments come and go meanwhile.
 Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
   const Sweep sweep(task);
+  const Background background(task);
   // Batches in data files are scrubbed only once a segment refers to them.
   if (tail_.unflushed_bytes() - tail_.uncommitted_bytes() >= store_.options().chunk_bytes)
     store_.flush_committed(*this);

@@ -103,6 +103,7 @@ Result<> DataFiles::begin_file(Task& task) {
   }
   if (!file) file = TRY(create(task, number));
   TRY(disk.sync_directory(task, directory_));
+  file->cache_writes();
   files_[number] = {.handle = nullptr, .inherited = false, .reusable = true};
   keep_open(number, std::move(file));
   current_ = number;

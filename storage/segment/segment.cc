@@ -69,6 +69,7 @@ Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const P
   // is synced.
   TRY(remove_index(task, disk, segment->index_path()));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kOpenOrCreate));
+  segment->file_->cache_writes();
   TRY(segment->file_->truncate(task, 0));
   const std::string header = encode_segment_header(key, first, base, data != nullptr, seal);
   if (const Result<> written = segment->file_->write_at(task, 0, as_bytes(header)); !written) {
@@ -89,6 +90,7 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   auto segment =
       std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, kind));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kWrite));
+  segment->file_->cache_writes();
   const Slice head = TRY(read_damaged(task, *segment->file_, 0, kSegmentHeaderSize));
   if (correct_header(head.mutable_view()))
     damage.push_back({.file = segment->path_,

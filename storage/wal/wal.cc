@@ -83,16 +83,20 @@ WalSequence Wal::append(std::span<WalFrame> frames) {
     idle_ = false;
     frame.sequence = next_;
     if (frame.original == WalSequence()) frame.original = next_;
+    if (!frame.may_wait) awaited_ = next_;
+    if (frame.may_wait && queue_.empty()) queued_at_ = runtime_.now();
     ++next_;
     queued_bytes_ += stored_size(frame);
     queue_.push_back(std::move(frame));
   }
-  if (!frames.empty()) work_.notify_one();
+  if (!frames.empty() && !(lingers_ && may_linger())) work_.notify_one();
   return last();
 }
 
 Result<> Wal::wait_durable(Task& task, WalSequence sequence) {
   CHECK(sequence < next_, "only what was queued can become durable");
+  awaited_ = std::max(awaited_, sequence);
+  if (lingers_) work_.notify_one();
   while (durable_ < sequence) TRY(await_progress(task));
   return {};
 }
@@ -121,6 +125,7 @@ void Wal::run_writer(Task& task) {
   while (!failed_) {
     if (files_->leaves_segment()) mark_wanted_ = true;
     if (!queue_.empty() || !taken_.empty() || mark_wanted_) {
+      linger(task);
       gather(task);
       await_refill(task);
       const ByteCount most = keep_pace(task);
@@ -182,6 +187,20 @@ ByteCount Wal::take_queued() {
 // From this size on, a group spends its time on the transfer, and gains little from more frames.
 ByteCount Wal::large_group_bytes() const { return 8 * options_.runs_bytes_min; }
 
+bool Wal::may_linger() const {
+  return awaited_ < written_ && taken_.empty() && !mark_wanted_ && !closing_ && !failed_ &&
+         queued_bytes_ < large_group_bytes();
+}
+
+// Frames that were acknowledged and delivered from memory share one sync for a while.
+void Wal::linger(Task& task) {
+  constexpr Duration kLingerMax = 5_ms;
+  lingers_ = true;
+  while (may_linger() && work_.wait(task, queued_at_ + kLingerMax)) {
+  }
+  lingers_ = false;
+}
+
 // A group costs as much processor time as a dozen requests. So a busy loop first finishes what it
 // has at hand, and what that appends shares the sync. A loop with nothing to do adds no delay.
 void Wal::gather(Task& task) {
@@ -206,6 +225,7 @@ void Wal::gather(Task& task) {
 void Wal::await_refill(Task& task) {
   constexpr size_t kSkippedMax = 32;
   const size_t expected = std::exchange(refill_.frames, 0);
+  if (awaited_ < written_) return;
   const Instant until = runtime_.now() + refill_.within;
   while (queue_.size() < expected) {
     if (!taken_.empty() || mark_wanted_ || closing_ || failed_) return;

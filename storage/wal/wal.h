@@ -48,6 +48,8 @@ struct WalFrame {
   WalSequence original = {};
   uint32_t slot = 0;  ///< The store's number for the log, so that on_placed finds it at once.
   WalSequence sequence = {};  ///< Filled by append().
+  bool may_wait =
+      false;  ///< Nobody waits for its sync, so the writer may linger. It is not stored.
 
   static WalFrame deletion(const PartitionKey& key) { return {FrameKind::kDelete, key}; }
   /// A frame with a copy of `payload` and its checksum.
@@ -202,6 +204,8 @@ class Wal {
   void run_writer(Task& task);
   Result<> write_group(Task& task, ByteCount most);
   ByteCount keep_pace(Task& task);
+  void linger(Task& task);
+  bool may_linger() const;
   void gather(Task& task);
   void await_refill(Task& task);
   void expect_refill(size_t frames, ByteCount bytes, Duration taken);
@@ -226,6 +230,9 @@ class Wal {
   /// The frames that the writer has taken from the queue. No other fiber touches them.
   std::vector<WalFrame> taken_;
   ByteCount queued_bytes_ = 0;
+  WalSequence awaited_;  ///< The last frame that must not wait.
+  Instant queued_at_;    ///< When a frame that may wait last began the queue.
+  bool lingers_ = false;
   size_t last_group_frames_ = 0;
   /// What the next group waits for. See await_refill().
   struct Refill {

@@ -198,7 +198,7 @@ TEST(Transactional, ReadersOfCommittedRecordsWaitForMarkers) {
   EXPECT_EQ(w.replica(leader)->view().high_watermark, Offset(3));
   EXPECT_THAT(w.read(leader, Offset(0)).batches, ElementsAre(0));
   EXPECT_THAT(w.read(leader, Offset(1)).batches, IsEmpty());
-  EXPECT_EQ(w.replica(leader)->readable_bytes(Offset(1), true), 0u)
+  EXPECT_EQ(w.replica(leader)->readable_bytes(Offset(1), ReadLimit::kStable), 0u)
       << "a long poll would come back at once, without end";
   EXPECT_GT(w.replica(leader)->readable_bytes(Offset(1)), 0u);
   EXPECT_EQ(w.mark(leader, mark_of(1, 1, false)), Marked::kWritten);  // 3

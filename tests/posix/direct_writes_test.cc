@@ -16,6 +16,7 @@
 #include <filesystem>
 #include <random>
 
+#include "posix/disk.h"
 #include "posix/support/world.h"
 
 namespace {
@@ -71,6 +72,21 @@ void write_over_and_over(Task& task, Shard& shard, uint64_t seed) {
         << "write " << i << " of seed " << seed << " at " << at;
   }
   ASSERT_EQ(*file->size(task), model.size());
+}
+
+TEST(CacheAllowance, AdmitsAModerateRateAndNothingOfAHighOne) {
+  CacheAllowance allowance;
+  Instant now;
+  const auto cached_of_1000 = [&](Duration between) {
+    int cached = 0;
+    for (int i = 0; i < 1000; ++i, now = now + between)
+      cached += allowance.take(1'000'000, now) ? 1 : 0;
+    return cached;
+  };
+  EXPECT_EQ(cached_of_1000(10_ms), 1000);
+  EXPECT_LT(cached_of_1000(2_ms), 100);
+  EXPECT_EQ(cached_of_1000(2_ms), 0);
+  EXPECT_GT(cached_of_1000(10_ms), 900);
 }
 
 TEST(DirectWrites, MixWithBufferedWritesInOneFile) {

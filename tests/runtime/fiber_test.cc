@@ -85,6 +85,30 @@ TEST(Scheduler, RunsInOrderAndSleepsInOrderOfDeadline) {
   EXPECT_TRUE(scope.empty());
 }
 
+TEST(Scheduler, BackgroundFibersRunInOrderAndOnlyWhenTheLoopAsks) {
+  struct WithClasses : Loop {
+    WithClasses() { use_priorities(); }
+    using Loop::has_background;
+    using Loop::run_background;
+  } loop;
+  Scope scope;
+  std::string turns;
+  for (const char name : {'a', 'b'})
+    loop.spawn(scope, "f", [&, name](Task& task) {
+      Background background(task);
+      for (int turn = 0; turn < 4; ++turn) {
+        background.set_behind(name == 'b' && turn >= 2);
+        give_way(task);
+        turns += name;
+      }
+    });
+  loop.run();
+  EXPECT_FALSE(loop.has_ready()) << "the write-ahead log would wait for them";
+  EXPECT_EQ(turns, "");
+  for (; loop.has_background(); loop.run()) loop.run_background();
+  EXPECT_EQ(turns, "ababbbaa");
+}
+
 TEST(Scheduler, AFinishedFiberGivesItsStackBack) {
   Loop loop;
   Scope scope;

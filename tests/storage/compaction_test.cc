@@ -191,6 +191,25 @@ TEST(Compactor, MoreKeysThanTheMapHoldsGiveTheSameResult) {
   EXPECT_GT(KeyMap::capacity_of(64_MiB), 2'000'000u);
 }
 
+TEST(Compactor, ATurnMapsAtMost256Records) {
+  struct Turns final : TurnWatch {
+    void on_turn_end() override { ++count; }
+    void on_turn_begin() override {}
+    int count = 0;
+  } turns;
+  CompactedLog w;
+  w.write(std::vector(256 * 100, std::pair(CompactedLog::Text("k"), CompactedLog::Text("v"))));
+  w.plan.through = w.log().committed();
+  w.run([&](Task& task) {
+    CompactedWriter writer(w.log());
+    task.watch_turns(&turns);
+    EXPECT_TRUE(compact_log(task, w.runtime(), w.log(), w.plan, writer));
+    task.watch_turns(nullptr);
+    writer.close(task);
+  });
+  EXPECT_GE(turns.count, 100);
+}
+
 TEST(Compactor, KeysOfAMegabyteTakeNoMoreMemoryThanOthers) {
   CompactedLog w;
   const std::string key(1_MiB - 100, 'k');

@@ -36,7 +36,8 @@ class Audit final : public Activity, public LossListener {
   void count(std::map<std::string, uint64_t>& reached) const override;
 
   /// The batch, as it was stored, was acknowledged from memory and lost as write.caching allows.
-  void excuse_loss(const PartitionKey& key, Slice batch) {
+  void excuse_loss(const PartitionKey& key, Slice batch, bool was_delivered) {
+    if (was_delivered) evidence_.delivered.emplace(key, batch);
     evidence_.excused.emplace(key, std::move(batch));
   }
 

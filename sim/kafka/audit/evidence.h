@@ -115,7 +115,8 @@ struct Evidence {
           protocol::ConsumerGroupHeartbeatRequest>
       all_calls;
   std::map<PartitionKey, Ledger> logs;
-  std::multimap<PartitionKey, Slice> excused;  ///< See Audit::excuse_loss().
+  std::multimap<PartitionKey, Slice> excused;    ///< See Audit::excuse_loss().
+  std::multimap<PartitionKey, Slice> delivered;  ///< Those of them that consumers could read.
   NodeConfig config;
   std::vector<Clocks> clocks;
   std::vector<Period> troubled;   ///< A fault may have delayed a response.

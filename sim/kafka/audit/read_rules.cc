@@ -111,6 +111,17 @@ Verdict check_records(const Evidence& evidence, const Reading& read, Offset from
   const Offset bound = read.committed_only ? answer.last_stable_offset : answer.high_watermark;
   if (fetched->next > std::max(from, bound))
     return wrong(bound, "returns", "is readable only below that offset, by the same response");
+  // The log has other records from the first one on that was delivered from memory and lost.
+  for (const auto& [key, stored] : evidence.delivered) {
+    const BatchView lost = BatchView::parse(stored).value();
+    const auto first =
+        std::ranges::find_if(fetched->records, [&](const client::ConsumedRecord& one) {
+          return one.leader_epoch == lost.leader_epoch() && one.offset >= lost.base_offset();
+        });
+    if (key != log.key || read.committed_only || first == fetched->records.end()) continue;
+    fetched->next = first->offset;
+    fetched->records.erase(first, fetched->records.end());
+  }
   if (fetched->next > log.end_at(Ledger::kEnd)) return std::nullopt;  // It is not applied yet.
   std::erase_if(fetched->records, [&](const client::ConsumedRecord& record) {
     if (!log.is_in_hole(record.offset, GivenUp::kUnconfirmed)) return false;

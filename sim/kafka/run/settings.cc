@@ -388,7 +388,7 @@ constexpr RunSetting kRunSettings[] = {
     // The operator also takes the other remedies of the manual while faults still strike.
     switch_setting("operator.repairs_early"),
     // The brokers start with this limit on their level of formats; -1: they have none.
-    number_setting("upgrade.from_level", -1, -1, 4, may_be_upgraded),
+    number_setting("upgrade.from_level", -1, -1, 5, may_be_upgraded),
     // After the heal each replica leads in turn, and the operator follows the advice of health.
     switch_setting("end.rotation"),
     switch_setting("end.health", [](const Scenario& s) { return s.run != RunKind::kLiveness; }),

@@ -239,6 +239,7 @@ void add_upgrades(Scenario& scenario) {
   }
   if (plan.draws().hits(1, 4, "from version 0.3")) scenario.stated["upgrade.from_level"] = 3;
   if (plan.draws().hits(1, 4, "from version 0.4")) scenario.stated["upgrade.from_level"] = 4;
+  if (plan.draws().hits(1, 6, "from version 0.5")) scenario.stated["upgrade.from_level"] = 5;
 }
 
 }  // namespace taffrail::sim

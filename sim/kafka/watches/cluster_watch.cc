@@ -25,13 +25,14 @@ Duration time_to_notice(const SimCluster& cluster, uint32_t broker, const Partit
 // shard's partition may still be on its way, so only the readers' progress judges those.
 std::optional<Violation> check_idle_partitions(BrokerShard& shard) {
   std::optional<Violation> found;
-  shard.fetch_sessions().for_each_idle([&](const FetchSessions::Member& member, bool committed) {
+  shard.fetch_sessions().for_each_idle([&](const FetchSessions::Member& member, ReadLimit limit) {
     const auto& [name, id, index] = member.key;
     const ClusterImage& image = shard.controller().image();
     const TopicRecord* topic = name.empty() ? image.find_topic(id) : image.find_topic(name);
     const Partition* replica = topic ? shard.find_partition({topic->id, index}) : nullptr;
     if (replica == nullptr || !replica->is_leader()) return;
-    const ReadView view = replica->view();
+    const ReadView view = replica->view(limit);
+    const bool committed = limit == ReadLimit::kStable;
     if (!is_at_end(member.asked.fetch_offset, view.high_watermark, view.last_stable, committed))
       found = violated("I-N5 fetch sessions",
                        "a session skips {} at offset {}, although there are records up to {}",

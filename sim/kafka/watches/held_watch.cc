@@ -1,6 +1,7 @@
 #include "sim/kafka/watches/held_watch.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "controller/controller.h"
@@ -13,6 +14,7 @@ namespace taffrail::sim {
 namespace {
 
 constexpr std::string_view kHeldStays = "I-R18 held stays";
+constexpr std::string_view kCachedReads = "I-D14 cached reads";
 constexpr std::string_view kCountedSafely = "I-R19 counted from memory";
 
 uint32_t broker_number(const ReplicaId& replica) {
@@ -38,6 +40,7 @@ HeldWatch::~HeldWatch() {
 
 void HeldWatch::count(std::map<std::string, uint64_t>& reached) const {
   reached["acknowledged from memory"] = acknowledged_;
+  reached["read from memory"] = read_held_;
   reached["batches lost from memory"] = lost_;
   reached["doubts after caching"] = doubtful_starts_;
 }
@@ -66,6 +69,7 @@ void HeldWatch::look(const PartitionKey& key, const RaftSent* sent) {
     Replica& replica = group.replicas[raft_of(*partition).self()];
     check_start(replica, *partition);
     follow_log(replica, *partition);
+    group.committed = std::max(group.committed, partition->view().high_watermark);
     if (sent != nullptr) return check_sent(replica, *partition, sent->message);
     if (raft_of(*partition).role() == Role::kLeader) check_leader(replica, *partition);
     resolve(group, *partition);
@@ -85,6 +89,9 @@ void HeldWatch::attach(Partition& partition) {
   partition.on_append = [self = self_, key = partition.key()](const Entry& entry) {
     if (*self != nullptr)
       (*self)->groups_[key].batches[entry.meta.id()] = Slice(entry.payload.view());
+  };
+  partition.on_deliver = [self = self_, &partition] {
+    if (*self != nullptr) (*self)->check_delivery((*self)->groups_[partition.key()], partition);
   };
   partition.on_acknowledge = [self = self_, &partition](const Appended& appended, Acks acks,
                                                         bool from_memory) {
@@ -206,12 +213,12 @@ void HeldWatch::on_acknowledge(const Partition& partition, const Appended& appen
 
 // The counted replicas are those that the leader names, and whose reports have really been sent.
 void HeldWatch::check_acknowledged(Group& group, const Partition& partition,
-                                   const Appended& appended, Acks acks) {
+                                   const Appended& appended, Acks acks, std::string_view verb) {
   const Raft& raft = raft_of(partition);
   const EntryId entry = appended.entry;
   const auto wrong = [&](std::string_view invariant, const std::string& why) {
-    blame(violated(invariant, "broker {} acknowledges entry {} from memory, although {}",
-                   raft.self().node.value, entry.index.value, why)
+    blame(violated(invariant, "broker {} {} entry {} from memory, although {}",
+                   raft.self().node.value, verb, entry.index.value, why)
               .about(entry_at(entry.index.value))
               .about(record_at(appended.base_offset.value)),
           partition);
@@ -242,6 +249,38 @@ void HeldWatch::check_acknowledged(Group& group, const Partition& partition,
   // The acknowledgement of a retry may count further replicas, and the promise holds for each.
   Cached& known = group.cached.try_emplace(entry, cached).first->second;
   for (const auto& [id, incarnation] : cached.counted) known.counted[id] = incarnation;
+}
+
+// I-D14: a delivery makes the promise of an acknowledgement with acks=all.
+void HeldWatch::check_delivery(Group& group, const Partition& partition) {
+  const ReadView view = partition.view(ReadLimit::kHeld);
+  const Offset from =
+      std::max(view.held_from, std::exchange(group.delivered[view.epoch], view.high_watermark));
+  if (!partition.config().delivers_cached)
+    return blame(
+        violated(kCachedReads, "consumers can read uncommitted records without the config"),
+        partition);
+  for (const auto& [entry, bytes] : std::views::reverse(group.batches)) {
+    const Offset base = BatchView::parse(bytes).value().base_offset();
+    if (entry.term < view.epoch || (entry.term == view.epoch && base < from)) break;
+    if (entry.term == view.epoch && base < view.high_watermark)
+      check_acknowledged(group, partition, {.entry = entry, .base_offset = base, .log_start = {}},
+                         Acks::kAll, "delivers");
+  }
+}
+
+std::optional<Violation> HeldWatch::check_read(const PartitionKey& key, const BatchView& batch,
+                                               bool may_be_held) {
+  Group& group = groups_[key];
+  const Offset end = batch.next_offset();
+  if (end <= group.committed) return std::nullopt;
+  ++read_held_;
+  if (may_be_held && end <= group.delivered[Term(batch.leader_epoch())]) return std::nullopt;
+  return violated(kCachedReads, "a consumer {} gets offset {} of {}, which is {}",
+                  may_be_held ? "with read_uncommitted" : "that needs synced records",
+                  end.value - 1, key.text(),
+                  may_be_held ? "not held by enough replicas" : "not committed")
+      .about(subject::offsets(key.text(), end.value - 1, end.value - 1));
 }
 
 std::optional<std::string> HeldWatch::why_not_lost(Group& group, const PartitionKey& key,
@@ -295,7 +334,7 @@ void HeldWatch::resolve(Group& group, const Partition& partition) {
     ++lost_;
     group.has_lost = true;
     if (const auto batch = group.batches.find(entry); batch != group.batches.end())
-      on_excused_loss(partition, batch->second);
+      on_excused_loss(partition, batch->second, cached.base < group.delivered[entry.term]);
     it = group.cached.erase(it);
   }
 }

@@ -28,13 +28,17 @@ class HeldWatch {
   HeldWatch& operator=(const HeldWatch&) = delete;
 
   /// Called with a batch that was acknowledged from memory, and lost as the promise allows.
-  std::function<void(const Partition&, const Slice& batch)> on_excused_loss;
+  std::function<void(const Partition&, const Slice& batch, bool was_delivered)> on_excused_loss;
   /// Called with each batch that is acknowledged in a partition after such a loss.
   std::function<void(const Partition&, const Slice& batch)> on_later_acknowledgement;
 
   /// Judges the losses that happened while no broker served. The verdict needs the metadata, and a
   /// partition may take no further step once that is available. Call it often.
   void resolve_postponed();
+
+  /// I-D14: a consumer has received `batch`. `may_be_held`: its request allows records from memory.
+  std::optional<Violation> check_read(const PartitionKey& key, const BatchView& batch,
+                                      bool may_be_held);
 
   /// The first violation.
   const std::optional<Violation>& found() const { return found_; }
@@ -68,6 +72,8 @@ class HeldWatch {
     std::map<ReplicaId, Replica> replicas;
     std::map<EntryId, Slice> batches;
     std::map<EntryId, Cached> cached;
+    std::map<Term, Offset> delivered;  ///< How far each leader has rightly let consumers read.
+    Offset committed;
     bool has_lost = false;
   };
 
@@ -81,7 +87,8 @@ class HeldWatch {
   void on_acknowledge(const Partition& partition, const Appended& appended, Acks acks,
                       bool from_memory);
   void check_acknowledged(Group& group, const Partition& partition, const Appended& appended,
-                          Acks acks);
+                          Acks acks, std::string_view verb = "acknowledges");
+  void check_delivery(Group& group, const Partition& partition);
   void resolve(Group& group, const Partition& partition);
   /// Nothing if the replica has lost the entry in a way that the promise allows.
   std::optional<std::string> why_not_lost(Group& group, const PartitionKey& key, EntryId entry,
@@ -95,6 +102,7 @@ class HeldWatch {
   std::map<PartitionKey, Group> groups_;
   std::optional<Violation> found_;
   uint64_t acknowledged_ = 0;
+  uint64_t read_held_ = 0;
   uint64_t lost_ = 0;
   uint64_t doubtful_starts_ = 0;
   /// Null after the destructor. Partitions outlive this checker.

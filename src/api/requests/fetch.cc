@@ -57,6 +57,7 @@ class Fetch {
         can_send_file_(request.connection.can_send_file),
         nudge_(request.nudge),
         message_(std::move(message)),
+        limit_(limit_of(message_)),
         watch_(committed_only()) {
     if (is_round()) session_watch_ = broker_.session_watches().of(broker_, message_.session_id);
     if (nudge_ == nullptr) return;
@@ -93,9 +94,7 @@ class Fetch {
   bool is_round() const { return message_.session_id != 0; }
 
  private:
-  bool committed_only() const {
-    return message_.isolation_level == protocol::IsolationLevel::kReadCommitted;
-  }
+  bool committed_only() const { return limit_ == ReadLimit::kStable; }
   struct Found {
     Partition* replica = nullptr;
     ErrorCode error = ErrorCode::kNone;
@@ -134,6 +133,7 @@ class Fetch {
   bool can_send_file_;
   Nudge* nudge_;
   FetchRequest message_;
+  ReadLimit limit_;
   FetchWatch watch_;
   std::set<PartitionKey> watched_;  ///< A request may name a partition many times.
   std::weak_ptr<SessionWatch> session_watch_;
@@ -278,7 +278,7 @@ bool Fetch::is_enough(Pace& pace) {
         continue;
       }
       const Offset from = partition.fetch_offset;
-      if (const ByteCount there = found.replica->readable_bytes(from, committed_only())) {
+      if (const ByteCount there = found.replica->readable_bytes(from, limit_)) {
         bytes +=
             std::min(there, static_cast<ByteCount>(std::max(partition.partition_max_bytes, 1)));
         sum.about += there;
@@ -371,7 +371,7 @@ ByteCount Fetch::first_batch_max(const Found& found, const FetchRequest::Partiti
                              ? kFetchAnswerMax
                              : static_cast<ByteCount>(found.replica->config().max_message_bytes);
   if (most <= 2 * kBatchUsually) return most;
-  return std::min(most, found.replica->readable_bytes(asked.fetch_offset, committed_only()));
+  return std::min(most, found.replica->readable_bytes(asked.fetch_offset, limit_));
 }
 
 void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
@@ -389,7 +389,7 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
     return;
   }
   // One view keeps this partition's fields consistent.
-  const ReadView view = found.replica->view();
+  const ReadView view = found.replica->view(limit_);
   if (found.nearer != kNoBroker) {
     out.preferred_read_replica = found.nearer;
     out.high_watermark = view.high_watermark;

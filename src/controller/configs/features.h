@@ -30,15 +30,17 @@ inline constexpr std::string_view kGroupVersion = "group.version";
 
 /// The formats that brokers may write and send. From 1 on, every registered broker knows
 /// transactions and compaction, from 2 on data files, from 3 on the messages and records of
-/// version 0.3, from 4 on queues, and from 5 on those of version 0.5. Group 0's leader raises it
-/// (node/format_survey.h); it never falls.
+/// version 0.3, from 4 on queues, from 5 on those of version 0.5, and from 6 on those of version
+/// 0.6. Group 0's leader raises it (node/format_survey.h); it never falls.
 inline constexpr std::string_view kFormatVersion = "taffrail.version";
 /// The level of kFormatVersion that queues, share groups, streams groups and their configs need.
 inline constexpr int16_t kQueueFormatLevel = 4;
 /// The level of kFormatVersion that the records and messages of version 0.5 need.
 inline constexpr int16_t kOperationsFormatLevel = 5;
+/// The level of kFormatVersion that the configs of version 0.6 need.
+inline constexpr int16_t kDeliveryFormatLevel = 6;
 /// The highest level of kFormatVersion that this program supports.
-inline constexpr int16_t kFormatLevelMax = kOperationsFormatLevel;
+inline constexpr int16_t kFormatLevelMax = kDeliveryFormatLevel;
 
 /// Why the config or feature `name`, which needs kQueueFormatLevel, cannot be set yet; nothing if
 /// it can.

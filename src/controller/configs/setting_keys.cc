@@ -347,6 +347,12 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
             "{} needs {} 3, and the cluster is at {}. The level rises by itself once every broker "
             "runs version 0.3 or later.",
             name, kFormatVersion, level);
+  if (const int16_t level = feature_level(image, kFormatVersion);
+      level < kDeliveryFormatLevel && after.contains(kDeliverCachedConfig))
+    return fmt::format(
+        "{} needs {} {}, and the cluster is at {}. The level rises by itself once every broker "
+        "runs version 0.6 or later.",
+        kDeliverCachedConfig, kFormatVersion, kDeliveryFormatLevel, level);
   for (const auto& [name, value] : after)
     if (name.starts_with("taffrail.share."))
       if (auto why = why_queue_level_is_missing(image, name)) return why;
@@ -355,7 +361,10 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
     return fmt::format("{} cannot be enabled for the topic {}.", kCheckOffsetsConfig, topic);
   if ((is_internal_topic(topic) || topic == security::kSchemasTopic) && validates_schema_ids(after))
     return fmt::format("Schema validation cannot be enabled for the topic {}.", topic);
-  if (!is_config_true(after, kWriteCachingConfig)) return std::nullopt;
+  if (!is_config_true(after, kWriteCachingConfig)) {
+    if (!is_config_true(after, kDeliverCachedConfig)) return std::nullopt;
+    return fmt::format("{}=true needs {}=true.", kDeliverCachedConfig, kWriteCachingConfig);
+  }
   if (is_internal_topic(topic) || topic == security::kSchemasTopic)
     return fmt::format("{} cannot be enabled for the topic {}.", kWriteCachingConfig, topic);
   if (is_config_true(after, kCheckOffsetsConfig))

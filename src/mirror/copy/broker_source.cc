@@ -7,6 +7,7 @@
 #include "client/consumer/fetch_session.h"
 #include "mirror/copy/source.h"
 #include "protocol/messages/describe_configs.h"
+#include "protocol/messages/mirror_tags.h"
 
 namespace taffrail::mirror {
 namespace {
@@ -106,8 +107,9 @@ void BrokerSource::ask_for(protocol::FetchRequest& request, const ReadPosition& 
                                               .partition_max_bytes = static_cast<int32_t>(max)});
 }
 
-Result<protocol::FetchResponse> BrokerSource::send(Task& task,
-                                                   const protocol::FetchRequest& request) {
+Result<protocol::FetchResponse> BrokerSource::send(Task& task, protocol::FetchRequest request) {
+  // I-D14: a copy is never truncated, so it must not get a record that the source may lose.
+  request.unknown_tags.add(protocol::kSyncedOnlyTag, "");
   for (const auto& topic : request.topics) names_[topic.topic_id] = topic.topic;
   if (runtime_.now() < throttled_until_) TRY(runtime_.sleep_until(task, throttled_until_));
   const Instant began = runtime_.now();

@@ -44,7 +44,7 @@ class BrokerSource final : public RecordSource {
   static void ask_for(protocol::FetchRequest& request, const ReadPosition& at, ByteCount max);
 
   /// The response names its topics, whatever the version.
-  Result<protocol::FetchResponse> send(Task& task, const protocol::FetchRequest& request);
+  Result<protocol::FetchResponse> send(Task& task, protocol::FetchRequest request);
   /// The present ids of those of the topics that this broker knows.
   Result<std::map<std::string, TopicId>> read_ids(Task& task, const std::set<std::string>& topics);
   /// Fails unless `ids` has the pinned id.

@@ -23,12 +23,13 @@ constexpr int kPromptTriesMax = 10;
 class LeaderReturn {
  public:
   LeaderReturn(BrokerContext& shard, const PeerChannel& peers, const std::function<bool()>& serving,
-               const std::function<bool(const PartitionKey&)>& has_led)
+               const std::function<bool(const PartitionKey&)>& has_led, const uint64_t& changes)
       : shard_(shard),
         runtime_(shard.runtime()),
         peers_(peers),
         serving_(serving),
-        has_led_(has_led) {}
+        has_led_(has_led),
+        changes_(changes) {}
 
   void run(Task& task);
 
@@ -38,7 +39,7 @@ class LeaderReturn {
   bool could_lead(const Partition& partition) const;
   bool is_in_sync_and_linked(const Partition& partition) const;
   bool is_newly_preferred(const Partition& partition);
-  bool may_have_newly_preferred() const;
+  bool may_have_newly_preferred();
   void take_all_back(Task& task, bool only_new);
   bool may_take_back(const Partition* partition) const;
   bool take_back(Task& task, const PartitionKey& key);
@@ -49,9 +50,11 @@ class LeaderReturn {
   const PeerChannel& peers_;
   const std::function<bool()>& serving_;
   const std::function<bool(const PartitionKey&)>& has_led_;
+  const uint64_t& changes_;
   /// For the partitions whose preferred replica is here: the revision, and how often the
   /// leadership was asked for since.
   std::map<PartitionKey, std::pair<int64_t, int>> preferred_;
+  std::optional<uint64_t> settled_at_;  ///< After so many changes, no replica was newly preferred.
   std::set<PartitionKey> draining_;  ///< Their leaders wait for running jobs, and are asked again.
 };
 
@@ -82,8 +85,10 @@ bool LeaderReturn::is_newly_preferred(const Partition& partition) {
   return tries < kPromptTriesMax;
 }
 
-// This runs every second, and visiting thousands of idle replicas would miss the cache for each.
-bool LeaderReturn::may_have_newly_preferred() const {
+// This may run every second, and visiting thousands of idle replicas would miss the cache for each.
+bool LeaderReturn::may_have_newly_preferred() {
+  if (settled_at_ == changes_) return false;
+  bool awaits_opening = false;
   auto known = preferred_.begin();
   for (const auto& [id, topic] : shard_.controller().image().topics())
     for (PartitionKey key{id, 0}; key.partition < std::ssize(topic.partitions); ++key.partition) {
@@ -92,8 +97,11 @@ bool LeaderReturn::may_have_newly_preferred() const {
       if (known != preferred_.end() &&
           (known++)->second == std::pair(record.revision, kPromptTriesMax))
         continue;
-      if (record.replicas.front().node == shard_.id() && shard_.find_partition(key)) return true;
+      if (record.replicas.front().node != shard_.id()) continue;
+      if (shard_.find_partition(key) != nullptr) return true;
+      awaits_opening |= shard_of(key, runtime_.shape()) == runtime_.shard();
     }
+  if (!awaits_opening) settled_at_ = changes_;
   return false;
 }
 
@@ -200,8 +208,9 @@ bool LeaderReturn::take_back(Task& task, const PartitionKey& key) {
 
 void run_leader_return(Task& task, BrokerContext& shard, const PeerChannel& peers,
                        const std::function<bool()>& serving,
-                       const std::function<bool(const PartitionKey&)>& has_led) {
-  LeaderReturn(shard, peers, serving, has_led).run(task);
+                       const std::function<bool(const PartitionKey&)>& has_led,
+                       const uint64_t& changes) {
+  LeaderReturn(shard, peers, serving, has_led, changes).run(task);
 }
 
 }  // namespace taffrail

@@ -16,9 +16,11 @@ namespace taffrail {
 /// NodeConfig::leader_return_seconds in which the disk was neither slow nor full, it takes the
 /// shard's partitions back. A transfer blocks appends, so there is only one at a time.
 /// The preferred replica of a new or moved partition asks as soon as it is in sync. `has_led` says
-/// whether this shard has ever announced itself as the partition's leader.
+/// whether this shard has ever announced itself as the partition's leader. `changes` counts the
+/// changes of the metadata.
 void run_leader_return(Task& task, BrokerContext& shard, const PeerChannel& peers,
                        const std::function<bool()>& serving,
-                       const std::function<bool(const PartitionKey&)>& has_led);
+                       const std::function<bool(const PartitionKey&)>& has_led,
+                       const uint64_t& changes);
 
 }  // namespace taffrail

@@ -215,7 +215,7 @@ void BrokerShard::accept_clients() {
     if (config_.leader_return)
       run_leader_return(
           task, *this, peers_, [this] { return returns_leaders_; },
-          [this](const PartitionKey& key) { return announcer_->has_led(key); });
+          [this](const PartitionKey& key) { return announcer_->has_led(key); }, metadata_changes_);
   });
 }
 
@@ -287,6 +287,7 @@ void BrokerShard::on_applied() {
 }
 
 void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
+  ++metadata_changes_;
   image_topics_.on_applied();
   if (cluster_ != nullptr) queues_->on_applied();
   if (survey_) survey_->on_applied();

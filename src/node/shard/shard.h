@@ -241,6 +241,7 @@ class BrokerShard final : public BrokerContext {
   size_t spare_fibers_ = 128;
   Notices notices_;
   Jobs jobs_;
+  uint64_t metadata_changes_ = 0;
   FetchSessions fetch_sessions_;
   const std::unique_ptr<SessionWatches> session_watches_;
   ShareSessions share_sessions_{runtime_.shard(), runtime_.shard_count()};

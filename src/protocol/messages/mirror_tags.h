@@ -12,6 +12,8 @@ namespace taffrail::protocol {
 inline constexpr uint32_t kMirrorTag = 10'040;
 /// In a partition of ListOffsets from v6 on, without data: a majority must confirm the leader.
 inline constexpr uint32_t kConfirmedEndTag = 10'040;
+/// In Fetch from v12 on, without data: no record may be delivered from memory.
+inline constexpr uint32_t kSyncedOnlyTag = 10'040;
 
 /// Null if there is no such tag.
 inline const std::string* find_tag_data(const UnknownTags& tags, uint32_t number) {

@@ -186,7 +186,7 @@ BlockCache::Piece& BlockCache::begin_load(const Key& key) {
 }
 
 void BlockCache::run_loader(Task& task) {
-  const LowPriority low_priority(task);
+  const Background background(task);
   while (!queue_.empty() && !task.cancelled()) {
     Piece& piece = *queue_.front();
     queue_.pop_front();

@@ -306,8 +306,11 @@ Result<std::shared_ptr<UploadJob::Put>> UploadJob::begin_put(Task& task, TierSta
 
 Result<> UploadJob::read_log(Task& task, ObjectWriter& object, Offset end, ByteCount max) {
   const Sweep sweep(task);
+  Background background(task);
   for (; object.end() < end && object.size_bytes() < max; give_way(task)) {
     Partition* partition = TRY(led());
+    background.set_behind(std::cmp_greater(partition->tiering().waiting_bytes,
+                                           2 * broker_.config().tier.object_bytes));
     const std::shared_ptr<void> held = partition->hold();
     const auto batches = partition->log().read_batches(
         task, object.end(), end, std::min(256_KiB, max - object.size_bytes()));

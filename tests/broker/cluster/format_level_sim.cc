@@ -31,7 +31,7 @@ protocol::UpdateFeaturesResponse set_format(BrokerWorld& w, int16_t level,
 TEST(FormatLevel, ANewClusterHasItBeforeItsFirstClient) {
   for (const uint32_t brokers : {1u, 3u, 5u}) {
     BrokerWorld w(brokers, brokers);
-    for (uint32_t i = 0; i < brokers; ++i) EXPECT_EQ(format_level(w, i), 5);
+    for (uint32_t i = 0; i < brokers; ++i) EXPECT_EQ(format_level(w, i), 6);
   }
 }
 

@@ -9,6 +9,7 @@
 #include "client/admin/admin.h"
 #include "client/consumer/fetched.h"
 #include "partition/partition.h"
+#include "protocol/messages/mirror_tags.h"
 
 namespace taffrail::test {
 namespace {
@@ -154,6 +155,96 @@ TEST_F(WriteCaching, AcknowledgesWhileSyncsHangAndShowsConsumersNothing) {
     w->world.run_for(100_ms);
     EXPECT_EQ(read(), "synced all one ");
   }
+}
+
+struct CachedDelivery : WriteCaching {
+  void SetUp() override { start(3, {{"taffrail.deliver.cached", "true"}}); }
+  size_t bytes_after_first(const std::function<void(protocol::FetchRequest&)>& change) {
+    size_t bytes = 0;
+    w->run(
+        [&](Wire& wire) {
+          auto request = fetch_request("t", 0, 1);
+          request.max_wait_ms = 0;
+          change(request);
+          bytes = wire.ask(request, 12).responses.at(0).partitions.at(0).records.size_bytes();
+        },
+        leader);
+    return bytes;
+  }
+  uint64_t syncs() const {
+    return w->cluster.node(follower)->context().store()->wal().stats().syncs;
+  }
+};
+
+TEST_F(CachedDelivery, NeedsNoSyncExceptForMirrorsAndCommittedReads) {
+  hang_all_syncs();
+  ASSERT_TRUE(write("held"));
+  EXPECT_EQ(read(), "synced held ");
+  EXPECT_GT(bytes_after_first([](auto&) {}), 0U);
+  EXPECT_EQ(bytes_after_first([](auto& r) { r.unknown_tags.add(protocol::kSyncedOnlyTag, ""); }),
+            0U);
+  EXPECT_EQ(bytes_after_first(
+                [](auto& r) { r.isolation_level = protocol::IsolationLevel::kReadCommitted; }),
+            0U);
+}
+
+TEST_F(CachedDelivery, NeedsAMajority) {
+  hang_all_syncs();
+  cut(leader, follower);
+  cut(leader, other);
+  ASSERT_TRUE(write("alone", 1));
+  EXPECT_EQ(read(), "synced ");
+}
+
+TEST_F(CachedDelivery, WakesAFetchThatWaitsInASession) {
+  hang_all_syncs();
+  w->run(
+      [&](Wire& wire) {
+        auto request = fetch_request("t", 0, 1);
+        request.max_wait_ms = request.session_epoch = 0;
+        request.session_id = wire.ask(request, 12).session_id;
+        ASSERT_NE(request.session_id, 0);
+        request.session_epoch = request.min_bytes = 1;
+        request.max_wait_ms = 5'000;
+        Scope scope;
+        wire.runtime().spawn(scope, "test/writer", [&](Task& task) {
+          (void)wire.runtime().sleep_for(task, 20_ms);
+          client::Cluster view(wire.runtime(), w->cluster.bootstrap());
+          const Instant deadline = wire.runtime().now() + 1_s;
+          const auto connection =
+              view.connect(task, BrokerId(static_cast<int32_t>(leader) + 1), deadline).value();
+          EXPECT_TRUE(
+              connection->call(task, produce_request("t", 0, batch_of({"held"})), deadline, 8));
+          view.close(task);
+        });
+        const Instant began = wire.runtime().now();
+        EXPECT_GT(wire.ask(request, 12).responses.at(0).partitions.at(0).records.size_bytes(), 0U);
+        EXPECT_LT(wire.runtime().now() - began, 100_ms);
+        scope.join(wire.task());
+      },
+      leader);
+}
+
+TEST_F(CachedDelivery, SyncsOnceInFiveMilliseconds) {
+  const uint64_t before = syncs();
+  Duration taken;
+  w->run(
+      [&](Wire& wire) {
+        const Instant began = wire.runtime().now();
+        for (int i = 0; i < 200; ++i) (void)wire.produce("t", batch_of({"x"}), -1);
+        taken = wire.runtime().now() - began;
+      },
+      leader);
+  ASSERT_LT(taken, 500_ms);
+  EXPECT_LE(syncs() - before, taken.ms() / 5 + 2);
+  w->world.run_for(20_ms);
+  EXPECT_EQ(raft(leader).commit(), raft(leader).log().last().index);
+}
+
+TEST_F(CachedDelivery, NeedsWriteCaching) {
+  EXPECT_THAT(set_config(*w, "plain", "taffrail.deliver.cached", "true"),
+              HasSubstr("needs write.caching=true"));
+  EXPECT_THAT(set_config(*w, "t", "write.caching", "false"), HasSubstr("needs write.caching=true"));
 }
 
 TEST_F(WriteCaching, TheWindowOfRequestsDoesNotWaitForASync) {
@@ -531,6 +622,15 @@ TEST(WriteCachingConfig, IsRefusedBelowFormatLevel3) {
   BrokerWorld w(1, 1, old);
   w.create_topic("t");
   EXPECT_THAT(set_config(w, "t", "write.caching", "true"), HasSubstr("needs taffrail.version 3"));
+}
+
+TEST(WriteCachingConfig, DeliveryIsRefusedBelowFormatLevel6) {
+  NodeConfig old = small_config();
+  old.format_limit = 5;
+  BrokerWorld w(1, 1, old);
+  w.create_topic("t", 1, 1, {{"write.caching", "true"}});
+  EXPECT_THAT(set_config(w, "t", "taffrail.deliver.cached", "true"),
+              HasSubstr("needs taffrail.version 6"));
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ class DirectWrites {
 /// Reads smaller than this go through the cache.
 inline constexpr uint64_t kReadPastCache = 8 << 20;
 /// The same for a Sweep, whose headers are worth caching.
-inline constexpr uint64_t kSweepPastCache = 16 << 10;
+inline constexpr uint64_t kSweepPastCache = 4 << 10;
 /// Reads past the page cache: bytes that are read once would evict those that others read. Returns
 /// how much. What the disk or the file system would not give this way is left to a cached read.
 uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into);

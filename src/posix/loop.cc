@@ -28,6 +28,9 @@ constexpr size_t kEventsPerRound = 256;
 // of ready fibers does not keep a finished sync waiting.
 constexpr int kResumesPerRound = 128;
 
+// Short turns of background work share one sleep.
+constexpr Duration kBackgroundSleepMin = 300_us;
+
 thread_local Loop* running_loop = nullptr;
 
 }  // namespace
@@ -146,20 +149,24 @@ void Loop::round() {
     share_core();
 }
 
-// Beside writes, each turn is followed by a pause three times as long. The loop then sleeps, which
-// also leaves the core to the disk's threads. Ready fibers go first, but not without end.
+// Beside writes, each turn earns a pause three times as long. The loop then sleeps, which also
+// leaves the core to the disk's threads. Later turns make up for a sleep that ends late. Ready
+// fibers go first, but not without end.
 void Loop::take_background_turn() {
   constexpr Duration kWritesWithin = 10_ms;
   constexpr Duration kPauseMax = 10_ms;
+  constexpr Duration kCreditMax = 2_ms;
   constexpr Duration kOverdue = 300_us;
   const Instant began = monotonic_now();
-  if (began < background_at_ + (has_ready() ? kOverdue : Duration{})) return;
+  if (began < background_at_ || (has_ready() && began < background_ran_at_ + kOverdue)) return;
   send_outbox();
   run_background();
-  const Instant ended = monotonic_now();
-  background_at_ = ended;
-  if (ended < written_at_ + kWritesWithin)
-    background_at_ = ended + std::min((ended - began) * 3, kPauseMax);
+  const Instant ended = background_ran_at_ = monotonic_now();
+  background_at_ =
+      ended < written_at_ + kWritesWithin
+          ? std::min(std::max(background_at_, began - kCreditMax) + (ended - began) * 4,
+                     ended + kPauseMax)
+          : ended;
 }
 
 // A disk's thread on this core must not wait for our time slice while we do only low-priority work.
@@ -214,7 +221,8 @@ void Loop::wait_for_events(bool sleep) {
   if (sleep) {
     ++counters_.sleeps;
     const Instant deadline =
-        std::min(next_deadline(), has_background() ? background_at_ : Instant::never());
+        std::min(next_deadline(),
+                 has_background() ? background_at_ + kBackgroundSleepMin : Instant::never());
     if (deadline == Instant::never()) {
       limit = nullptr;
     } else {

@@ -99,7 +99,8 @@ class Loop final : public Scheduler {
   Instant now_;
   Instant last_useful_;
   Instant trim_at_;
-  Instant written_at_;     // When clients last wrote.
+  Instant written_at_;  // When clients last wrote.
+  Instant background_ran_at_;
   Instant background_at_;  // No background fiber runs earlier.
   uint64_t trims_ = 0;
   Duration low_priority_work_;  // Since the last yield: see share_core().

@@ -181,7 +181,7 @@ Result<> Compactor::pause(ByteCount bytes) {
   }
   // A pass must take less time than the producers need to write as much again.
   if (pauses_++ % 64 == 0)
-    background_.set_behind(log_.size_bytes() > began_with_ + began_with_ / 2);
+    background_.set_behind(plan_.is_late || log_.size_bytes() > began_with_ + began_with_ / 2);
   records_in_turn_ = 0;
   task_.scheduler().yield(task_);
   if (task_.cancelled()) return fail(Errc::kCancelled);

@@ -25,7 +25,7 @@ constexpr std::string_view kConfigsWithoutLoss =
     "segment.bytes segment.ms min.cleanable.dirty.ratio log.cleaner.backoff.ms "
     "log.cleaner.io.max.bytes.per.second "
     // These decide how later records are stored and acknowledged.
-    "compression.type flush.ms min.insync.replicas write.caching "
+    "compression.type flush.ms min.insync.replicas write.caching taffrail.deliver.cached "
     // A replica leaves only after its successor has all records.
     "follower.replication.throttled.replicas leader.replication.throttled.replicas "
     "follower.replication.throttled.rate leader.replication.throttled.rate taffrail.balance "

@@ -77,8 +77,8 @@ TEST(TopicConfigTable, HoldsEveryKeyOfKafka) {
                            "follower.replication.throttled.replicas",
                            "errors.deadletterqueue.group.enable"})
     EXPECT_NE(find_topic_config_key(name), nullptr) << name;
-  // The others are Confluent's four keys of validation, five of taffrail.* and write.caching.
-  EXPECT_EQ(topic_config_keys().size(), 36u + 10u);
+  // The others are Confluent's four keys of validation, six of taffrail.* and write.caching.
+  EXPECT_EQ(topic_config_keys().size(), 36u + 11u);
 }
 
 TEST(TopicConfigTable, RetiredKeysAreKnownAndNotInTheTable) {

@@ -66,7 +66,8 @@ Result<> await_format_level(Task& task, Target& at) {
   for (const Instant give_up = runtime.now() + 5_s; runtime.now() < give_up;) {
     const Instant deadline = at.session.deadline();
     const auto connection = TRY(at.cluster.connect_any(task, deadline));
-    if (TRY(connection->feature_level(task, kFormatVersion, deadline)) >= kFormatLevelMax) break;
+    if (TRY(connection->feature_level(task, kFormatVersion, deadline)) >= kOperationsFormatLevel)
+      break;
     TRY(runtime.sleep_for(task, 100_ms));
   }
   return {};

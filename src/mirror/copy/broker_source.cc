@@ -12,6 +12,7 @@
 namespace taffrail::mirror {
 namespace {
 
+constexpr int16_t kFetchTagsFrom = 12;
 constexpr int16_t kFetchByIdFrom = 13;
 
 bool fetched_has_gap(const FetchedRecords& fetched) {
@@ -109,7 +110,8 @@ void BrokerSource::ask_for(protocol::FetchRequest& request, const ReadPosition& 
 
 Result<protocol::FetchResponse> BrokerSource::send(Task& task, protocol::FetchRequest request) {
   // I-D14: a copy is never truncated, so it must not get a record that the source may lose.
-  request.unknown_tags.add(protocol::kSyncedOnlyTag, "");
+  if (connection_->version_of(protocol::ApiKey::kFetch).value_or(0) >= kFetchTagsFrom)
+    request.unknown_tags.add(protocol::kSyncedOnlyTag, "");
   for (const auto& topic : request.topics) names_[topic.topic_id] = topic.topic;
   if (runtime_.now() < throttled_until_) TRY(runtime_.sleep_until(task, throttled_until_));
   const Instant began = runtime_.now();

@@ -95,7 +95,7 @@ class BrokerSource::Verifier {
       return true;
     // The fetch was accepted in a lower epoch, which has committed the offset.
     if (check.epoch < 0 || check.epoch_end < Offset(0))
-      return check.is_read && check.end >= check.tail->batch_end &&
+      return check.is_read && !check.overlaps() && check.end >= check.tail->batch_end &&
              check.tail->at.leader_epoch >= 0 &&
              check.tail->at.leader_epoch < check.tail->batch_epoch;
     return check.epoch_end < check.tail->batch_end ||

@@ -63,7 +63,7 @@ TEST(FormatLevel, ABrokerThatJoinsLaterIsTakenIfItSupportsIt) {
   world.run_for(6_s);
   EXPECT_TRUE(cluster.serving(1));
   ASSERT_EQ(world.stops().size(), 1u);
-  EXPECT_THAT(world.stops()[0].why, testing::HasSubstr("taffrail.version=5"));
+  EXPECT_THAT(world.stops()[0].why, testing::HasSubstr("taffrail.version=6"));
 }
 
 TEST(FormatLevel, NeverFallsAndKeepsOlderBrokersOut) {
@@ -72,7 +72,7 @@ TEST(FormatLevel, NeverFallsAndKeepsOlderBrokersOut) {
             protocol::ErrorCode::kInvalidUpdateVersion);
   restart_with_format(w, 2, 0);
   ASSERT_FALSE(w.world.stops().empty());
-  EXPECT_THAT(w.world.stops()[0].why, testing::HasSubstr("taffrail.version=5"));
+  EXPECT_THAT(w.world.stops()[0].why, testing::HasSubstr("taffrail.version=6"));
 }
 
 TEST(FormatLevel, ShareGroupsAndStreamsGroupsWaitForLevel4) {

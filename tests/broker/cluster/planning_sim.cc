@@ -181,6 +181,11 @@ TEST_F(StalledDecommission, LeavesATargetThatFills) {
     // The log is so short that it would fit into the files that the target has.
     const uint32_t leader = cluster->leader_of({topic("t").id, 0}).value();
     world.net().block(cluster->broker(leader).value, cluster->broker(i).value);
+    // The partition's leader has to reach the controller.
+    if (cluster->leader_of(kMetadataPartition) != i) return;
+    world.pause(cluster->broker(i));
+    world.run_for(3_s);
+    world.resume(cluster->broker(i));
   });
 }
 

@@ -11,7 +11,6 @@
 #include "broker/support/heap_meter.h"
 #include "broker/support/hostile.h"
 #include "broker/support/outsized.h"
-#include "node/shard/shard.h"
 
 namespace taffrail::test {
 namespace {

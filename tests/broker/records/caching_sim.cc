@@ -211,8 +211,8 @@ TEST_F(CachedDelivery, WakesAFetchThatWaitsInASession) {
           (void)wire.runtime().sleep_for(task, 20_ms);
           client::Cluster view(wire.runtime(), w->cluster.bootstrap());
           const Instant deadline = wire.runtime().now() + 1_s;
-          const auto connection =
-              view.connect(task, BrokerId(static_cast<int32_t>(leader) + 1), deadline).value();
+          const BrokerId id = view.leader(task, {"t", 0}, deadline).value().broker;
+          const auto connection = view.connect(task, id, deadline).value();
           EXPECT_TRUE(
               connection->call(task, produce_request("t", 0, batch_of({"held"})), deadline, 8));
           view.close(task);

@@ -10,23 +10,27 @@ namespace {
 
 constexpr double kKiB = 1024;
 
-Values partitions_run(Cluster cluster) {
+Values partitions_run(Cluster cluster, int topics, double& others) {
   constexpr int32_t kMany = 10'000;
   create_topic(cluster.ports(), "first", 1, 1);
   sleep_until(now() + 0.5);
   const double before = cluster.rss();
   const double begin = now();
-  create_topic(cluster.ports(), "many", kMany, 1);
+  for (int topic = 0; topic < topics; ++topic)
+    create_topic(cluster.ports(), "many-" + std::to_string(topic), kMany, 1);
   const double created = now() - begin;
-  sleep_until(now() + 2);
-  const double each = (cluster.rss() - before) / kMany;
+  sleep_until(now() + 1 + topics);
+  const double each = (cluster.rss() - before) / kMany / topics;
   const double cpu = cluster.cpu();
   const double from = now();
   sleep_until(from + 5);
   const double idle = (cluster.cpu() - cpu) / (now() - from);
-  return {{"created, all led", "s", created},
-          {"idle CPU", "% of a core", idle * 100},
-          {"memory each", "KiB", each / kKiB}};
+  Values values{{"created, all led", "s", created},
+                {"idle CPU", "% of a core", idle * 100},
+                {"memory each", "KiB", each / kKiB}};
+  add_variant(values, "another topic",
+              latency_run(std::move(cluster), 4, 1'000, 1, others, {.measured = 5}), {"p99"});
+  return values;
 }
 
 /// 10 GiB in 1,000 partitions, kill -9 behind the last answer, and how long the next start takes
@@ -184,7 +188,16 @@ std::vector<Workload> cluster_workloads() {
   parts.targets = {
       {"created, all led", false, 5, 3}, {"idle CPU", false, 2, 1}, {"memory each", false, 32, 16}};
   parts.runs_max = 2;
-  parts.ours = [](const Setup& s, double&) { return partitions_run(Cluster::taffrail(s, 1)); };
+  parts.ours = [](const Setup& s, double& others) {
+    return partitions_run(Cluster::taffrail(s, 1), 1, others);
+  };
+  all.push_back(parts);
+  parts.name = "parts-100k";
+  parts.what = "100,000 partitions of one broker, RF 1";
+  parts.targets = {{"idle CPU", false, 2, 1}};
+  parts.ours = [](const Setup& s, double& others) {
+    return partitions_run(Cluster::taffrail(s, 1), 10, others);
+  };
   all.push_back(std::move(parts));
 
   Workload restart;

@@ -380,6 +380,8 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::begin_
   return state_->appender.begin_append(incoming, transaction);
 }
 
+void Partition::expect_no_successor() { state_->log.expect_no_successor(); }
+
 std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_append(
     IncomingBatch& incoming, const TransactionRef* transaction) {
   const auto refuse = [&](Fault fault) {

@@ -21,8 +21,11 @@ Result<> HeavyWork::run(Task& task, std::string_view user, CodecLimits limits, c
   FairTurns::Held turn = TRY(short_.take(task, std::string(user), Instant::never()));
   size_t pauses = 0;
   bool must_wait = false;
+  Background background(task);
+  background.set_behind(true);  // A short job has no limit.
   limits.keep_going = [&] {
     if (pauses++ == kShortPauses) {
+      background.set_behind(false);
       Result<FairTurns::Held> longer = long_.take(task, std::string(user), runtime_.now());
       must_wait = !longer;
       if (longer) turn = *std::move(longer);

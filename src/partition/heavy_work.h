@@ -3,7 +3,7 @@
 // Such work takes memory, so at most one short and one long job run at a time, and users take turns
 // for each of the two places. Nothing tells beforehand how far a batch expands. So every job begins
 // as a short one, and moves when it has proved to be long. A short job thus never waits for a long
-// one to end.
+// one to end. A long job is Background work.
 #pragma once
 
 #include <functional>

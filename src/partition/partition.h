@@ -207,6 +207,8 @@ class Partition {
   std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> begin_append(
       Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction = nullptr,
       std::string_view principal = {});
+  /// See Wal::expect_no_successor().
+  void expect_no_successor();
   /// Adds this partition to a transaction before the broker appends a batch of its own (a
   /// consumer's offsets). `then` is called once, at once if the coordinator need not be asked.
   /// Without a fault the batch may be appended; with one nothing may. Does not wait.

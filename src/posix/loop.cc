@@ -141,7 +141,6 @@ void Loop::round() {
   // Low-priority fibers have long turns, so poll the kernel after each.
   int others = 0;
   while (others < kResumesPerRound && run_one() && !ran_low_priority()) ++others;
-  if (take_writes()) written_at_ = now_;
   if (has_background()) take_background_turn();
   if ((!has_ready() && !has_background()) || handed_over_ == 0)
     low_priority_work_ = {};
@@ -153,7 +152,6 @@ void Loop::round() {
 // leaves the core to the disk's threads. Later turns make up for a sleep that ends late. Ready
 // fibers go first, but not without end.
 void Loop::take_background_turn() {
-  constexpr Duration kWritesWithin = 10_ms;
   constexpr Duration kPauseMax = 10_ms;
   constexpr Duration kCreditMax = 2_ms;
   constexpr Duration kOverdue = 300_us;
@@ -163,7 +161,7 @@ void Loop::take_background_turn() {
   run_background();
   const Instant ended = background_ran_at_ = monotonic_now();
   background_at_ =
-      ended < written_at_ + kWritesWithin
+      clients_write(ended)
           ? std::min(std::max(background_at_, began - kCreditMax) + (ended - began) * 4,
                      ended + kPauseMax)
           : ended;

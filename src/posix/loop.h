@@ -99,7 +99,6 @@ class Loop final : public Scheduler {
   Instant now_;
   Instant last_useful_;
   Instant trim_at_;
-  Instant written_at_;  // When clients last wrote.
   Instant background_ran_at_;
   Instant background_at_;  // No background fiber runs earlier.
   uint64_t trims_ = 0;

@@ -179,8 +179,9 @@ class Scheduler {
   bool run_one();
   /// Neither this nor run_one() sees background fibers, once the scheduler uses priorities.
   bool has_ready() const { return ready_.size() + low_priority_.size() > 0; }
-  /// Tells the loop that clients write, whose latency background work must spare.
-  void note_write() { has_writes_ = true; }
+  /// Tells the loop that clients write, whose latency background work must spare for a while.
+  void note_write(Instant now) { spares_until_ = now + 10_ms; }
+  bool clients_write(Instant now) const { return now < spares_until_; }
   /// The earliest deadline of any waiting fiber; never() if there is none.
   Instant next_deadline() const;
   /// Makes ready every fiber whose deadline is at or before `now`.
@@ -224,8 +225,6 @@ class Scheduler {
   bool has_background() const { return background_.size() > 0; }
   /// Runs the background fiber that has waited longest. There must be one.
   void run_background() { run(background_.take(0)); }
-  /// Whether note_write() was called since the last call of this.
-  bool take_writes() { return std::exchange(has_writes_, false); }
 
  private:
   /// Fibers that are ready, the longest waiting first.
@@ -273,7 +272,7 @@ class Scheduler {
   Queue ready_;
   Queue low_priority_;
   Queue background_;
-  bool has_writes_ = false;
+  Instant spares_until_{};
   uint32_t favoured_ = 0;  ///< Fibers that ran while low-priority ones were ready.
   bool uses_priorities_ = false;
   bool ran_low_priority_ = false;

@@ -62,6 +62,7 @@ class Compactor {
   Result<> choose_end();
   Result<> end_after_records(uint64_t most);
   Result<> pause(ByteCount bytes = 0);
+  Result<> spare_disk(Instant read_at);
   Result<> count_records(uint32_t count);
   Result<> for_entries(const Stretch& stretch, const EntryVisitor& visit);
   Result<> for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& visit);
@@ -90,6 +91,8 @@ class Compactor {
   const ByteCount began_with_ = log_.size_bytes();
 
   Background background_{task_};
+  bool is_behind_ = false;
+  Duration owed_;  ///< See spare_disk().
   uint32_t pauses_ = 0;
   uint32_t records_in_turn_ = 0;
   CodecLimits limits_;
@@ -180,14 +183,27 @@ Result<> Compactor::pause(ByteCount bytes) {
     TRY(runtime_.sleep_for(task_, Duration{ns}));
   }
   // A pass must take less time than the producers need to write as much again.
-  if (pauses_++ % 64 == 0)
-    background_.set_behind(plan_.is_late || log_.size_bytes() > began_with_ + began_with_ / 2);
+  if (pauses_++ % 64 == 0) {
+    is_behind_ = plan_.is_late || log_.size_bytes() > began_with_ + began_with_ / 2;
+    background_.set_behind(is_behind_);
+  }
   records_in_turn_ = 0;
   task_.scheduler().yield(task_);
   if (task_.cancelled()) return fail(Errc::kCancelled);
   if (log_.prefix() != prefix_ || log_.compacted() != old_)
     return fail(Errc::kBusy, "the start of the log moved during compaction");
   return {};
+}
+
+// A disk with a limit on its rate stalls all requests once a pass has used that up. So while clients
+// write, the pass leaves the disk alone for as long as its reads took.
+Result<> Compactor::spare_disk(Instant read_at) {
+  constexpr Duration kSleepMin = 1_ms;
+  constexpr Duration kSleepMax = 10_ms;
+  const Instant now = runtime_.now();
+  if (is_behind_ || !task_.scheduler().clients_write(now)) return {};
+  owed_ = std::min(owed_ + (now - read_at), kSleepMax);
+  return owed_ < kSleepMin ? Result<>() : runtime_.sleep_for(task_, std::exchange(owed_, {}));
 }
 
 Result<> Compactor::count_records(uint32_t count) {
@@ -202,9 +218,11 @@ Result<> Compactor::for_entries(const Stretch& stretch, const EntryVisitor& visi
        next <= pass_.last.index;) {
     const size_t most = std::min(drawn_limit(runtime_, "log.reads", kPassReadEntries, 1),
                                  static_cast<size_t>(pass_.last.index - next) + 1);
+    const Instant read_at = runtime_.now();
     const Result<std::vector<Entry>> entries =
         stretch.compacted ? old_->read_entries(task_, next)
                           : log_.read_entries(task_, next, kPassReadBytes, most);
+    TRY(spare_disk(read_at));
     TRY(pause());
     if (!entries) return std::unexpected(entries.error());
     CHECK(stretch.compacted || !entries->empty(), "the log holds what is committed");

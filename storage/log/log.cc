@@ -48,10 +48,13 @@ std::string Log::name() const {
 
 // --- Writing. ---
 
+void Log::expect_no_successor() { store_.wal().expect_no_successor(); }
+
 WalSequence Log::append(std::span<const Entry> entries) {
   if (entries.empty()) return last_sequence();
 
-  if (entries.back().meta.kind == EntryKind::kBatch) store_.runtime().scheduler().note_write();
+  if (Runtime& runtime = store_.runtime(); entries.back().meta.kind == EntryKind::kBatch)
+    runtime.scheduler().note_write(runtime.now());
   WalSequence sequence = store_.wal().last();
   for (const Entry& entry : entries) {
     CHECK(entry.meta.offset_count >= 0, "I-S2 offsets never fall");

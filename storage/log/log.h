@@ -100,6 +100,8 @@ class Log {
   /// and terms that do not fall (CHECKed: the caller is Raft). Readable at once, durable at the
   /// returned sequence. Returns last_sequence() if `entries` is empty.
   WalSequence append(std::span<const Entry> entries);
+  /// See Wal::expect_no_successor().
+  void expect_no_successor();
   /// Cuts `from` and everything after it. Errors: kInvalid at or below committed() or
   /// first_index()-1, because committed entries stay (I-R4); nothing is cut then. Fine if there is
   /// nothing to cut.

@@ -159,10 +159,11 @@ Result<> Wal::write_next(Task& task, ByteCount most) {
   const Instant began = runtime_.now();
   const ByteCount bytes = take_queued();
   const size_t frames = taken_.size();
+  const size_t steady_frames = std::exchange(refill_.steady_frames, 0);
   TRY(write_runs(task, bytes));
   if (failed_) return {};  // A segment lost its sync meanwhile.
   TRY(write_group(task, most));
-  expect_refill(frames, bytes, runtime_.now() - began);
+  expect_refill(frames, steady_frames, bytes, runtime_.now() - began);
   return {};
 }
 
@@ -236,9 +237,9 @@ void Wal::await_refill(Task& task) {
   }
 }
 
-void Wal::expect_refill(size_t frames, ByteCount bytes, Duration taken) {
+void Wal::expect_refill(size_t frames, size_t steady_frames, ByteCount bytes, Duration taken) {
   constexpr Duration kWaitMax = 2_ms;
-  if (frames == 0) return;
+  if (frames <= steady_frames) return;
   if (refill_.skipped_groups > 0) {
     --refill_.skipped_groups;
     return;
@@ -246,7 +247,7 @@ void Wal::expect_refill(size_t frames, ByteCount bytes, Duration taken) {
   // Small batches come from producers that are not backlogged, and want a quick response.
   if (bytes / frames < options_.run_bytes_min / 3) return;
   if (bytes + queued_bytes_ >= large_group_bytes()) return;
-  refill_.frames = frames + queue_.size();
+  refill_.frames = frames - steady_frames + queue_.size();
   refill_.within = std::min(taken / 2, kWaitMax);
 }
 

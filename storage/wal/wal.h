@@ -128,6 +128,9 @@ class Wal {
   /// never fails: after a failure the frames go nowhere, and their sequence never becomes durable.
   WalSequence append(std::span<WalFrame> frames);
   WalSequence append(WalFrame frame) { return append(std::span(&frame, 1)); }
+  /// Says that the producer of the last batch does not wait for its response to send another. The
+  /// group after that batch's then does not wait for one.
+  void expect_no_successor() { ++refill_.steady_frames; }
 
   /// The last sequence given out.
   WalSequence last() const { return next_ - 1; }
@@ -208,7 +211,7 @@ class Wal {
   bool may_linger() const;
   void gather(Task& task);
   void await_refill(Task& task);
-  void expect_refill(size_t frames, ByteCount bytes, Duration taken);
+  void expect_refill(size_t frames, size_t steady_frames, ByteCount bytes, Duration taken);
   ByteCount large_group_bytes() const;
   Result<> write_next(Task& task, ByteCount most);
   ByteCount take_queued();
@@ -237,6 +240,7 @@ class Wal {
   /// What the next group waits for. See await_refill().
   struct Refill {
     size_t frames = 0;
+    size_t steady_frames = 0;  ///< Of the queued ones. See expect_no_successor().
     Duration within;
     uint32_t skipped_groups = 0;  ///< So many more groups do not wait, because a wait timed out.
   } refill_;

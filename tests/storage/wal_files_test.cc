@@ -96,7 +96,7 @@ TEST(WalFiles, AFileOfUncommittedEntriesIsNotCopiedForwardEarly) {
 }
 
 // How many groups 500 batches take, if five are in flight and each response brings the next one.
-uint64_t groups_of_a_producer(size_t batch_bytes) {
+uint64_t groups_of_a_producer(size_t batch_bytes, bool is_steady = false) {
   uint64_t groups = 0;
   with_timed_store({}, [&](Task& task, Runtime& runtime, Store& store) {
     Log& log = **store.create_log(test_key(0));
@@ -108,6 +108,7 @@ uint64_t groups_of_a_producer(size_t batch_bytes) {
       }
       ASSERT_TRUE(runtime.sleep_for(task, 50_us));
       in_flight.push_back(append_batches(log, Term(1), 1, batch_bytes));
+      if (is_steady) log.expect_no_successor();
     }
     groups = store.wal().stats().groups;
   });
@@ -117,6 +118,10 @@ uint64_t groups_of_a_producer(size_t batch_bytes) {
 TEST(WalGroups, FullBatchesInFlightShareOneSyncAndSmallOnesDoNotWait) {
   EXPECT_LE(groups_of_a_producer(16'000), 110u);
   EXPECT_GE(groups_of_a_producer(1'000), 190u);
+}
+
+TEST(WalGroups, NoGroupWaitsForASteadyProducer) {
+  EXPECT_GE(groups_of_a_producer(16'000, /*is_steady=*/true), 190u);
 }
 
 TEST(WalGroups, ALoneWriterDoesNotWaitForOthers) {

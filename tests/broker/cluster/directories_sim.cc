@@ -328,6 +328,30 @@ TEST_F(NewFirstDisk, ACopyThatRunsWithoutItsWitnessNeverPassesTheOriginal) {
   EXPECT_FALSE(w->log_lines("are an old copy").empty());
 }
 
+TEST_F(NewFirstDisk, WitnessesRememberThroughTheirRestarts) {
+  sim::Stream& draws = w->world.stream(sim::StreamKind::kWorkload);
+  sim::DiskImage first = sim::copy_of(w->world.disk(machine(2), 0), draws);
+  sim::DiskImage second = copy_second();
+  w->world.run_for(100_s);
+  for (const uint32_t broker : {2u, 1u, 0u}) w->world.power_cut(machine(broker));
+  for (const uint32_t broker : {1u, 0u}) w->world.restart(machine(broker));
+  w->world.restart(machine(2));
+  EXPECT_TRUE(is_called_old(std::move(second), std::move(first)));
+}
+
+TEST_F(NewFirstDisk, TheSameOldDirectoryIsNoticedTwiceWithoutAPeer) {
+  std::array copies{copy_second(), copy_second()};
+  w->world.run_for(100_s);
+  for (const uint32_t broker : {1u, 0u}) w->world.power_cut(machine(broker));
+  for (sim::DiskImage& copy : copies) {
+    w->world.power_cut(machine(2));
+    w->world.disk(machine(2), 1).image() = std::move(copy);
+    w->world.restart(machine(2));
+    w->world.run_for(5_s);
+  }
+  EXPECT_EQ(w->log_lines("are an old copy").size(), 2u);
+}
+
 TEST_F(NewFirstDisk, ACopyWithoutLogsIsNoticed) {
   sim::DiskImage copy = copy_second();
   w->create_topic("t", 4, 3);

@@ -77,7 +77,8 @@ struct ConnectionInfo {
   std::string software_name;  ///< From ApiVersions 3+, else empty.
   std::string software_version;
   MemoryBudget::Reader reader = {};
-  size_t in_flight = 0;  ///< The requests that were unanswered when the last one began.
+  /// The most requests that were in flight of late. Each request lowers an earlier peak by one.
+  size_t depth = 1;
   /// Set by the handler: no new request starts before this time. Running ones continue.
   Instant muted_until = {};
   /// Added to by the handler: work that other shards did for this connection that is not yet

@@ -233,7 +233,7 @@ Result<> ServerConnection::begin(Task& task, Slice&& frame, std::string& close_b
   active_ = runtime_.now();
   const std::optional<ShardId> before = std::exchange(info_.works_on, std::nullopt);
   has_begun_ = true;
-  info_.in_flight = in_flight_;
+  info_.depth = std::max(in_flight_ + 1, info_.depth - 1);
   if (place_) place_->set_working(true);
   Begun begun = handler_.begin(task, info_, std::move(frame));
   if (place_) place_->set_working(false);

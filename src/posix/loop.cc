@@ -164,7 +164,7 @@ void Loop::take_background_turn() {
       clients_write(ended)
           ? std::min(std::max(background_at_, began - kCreditMax) + (ended - began) * 4,
                      ended + kPauseMax)
-          : ended;
+          : now_;
 }
 
 // A disk's thread on this core must not wait for our time slice while we do only low-priority work.

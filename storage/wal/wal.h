@@ -240,7 +240,7 @@ class Wal {
   /// What the next group waits for. See await_refill().
   struct Refill {
     size_t frames = 0;
-    size_t steady_frames = 0;  ///< Of the queued ones. See expect_no_successor().
+    size_t steady_frames = 0;  ///< See expect_no_successor().
     Duration within;
     uint32_t skipped_groups = 0;  ///< So many more groups do not wait, because a wait timed out.
   } refill_;

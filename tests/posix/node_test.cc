@@ -72,6 +72,15 @@ TEST(Node, TheMessagesOfOneRoundArriveInOneRound) {
   EXPECT_EQ(rounds.size(), 1u);
 }
 
+TEST(Node, BackgroundWorkNeverSleepsUnlessClientsWrite) {
+  TestWorld().run([](Task& task, Shard& shard) {
+    const Background background(task);
+    const uint64_t sleeps = shard.runtime.counters().sleeps;
+    for (int turn = 0; turn < 1000; ++turn) task.scheduler().yield(task);
+    EXPECT_EQ(shard.runtime.counters().sleeps, sleeps);
+  });
+}
+
 // Each message wakes a loop that sleeps, and carries a number that only the two shards in turn
 // touch: under the thread sanitizer that is the proof that post() orders what it should.
 TEST(Node, MessagesGoBackAndForth) {

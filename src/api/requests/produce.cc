@@ -20,8 +20,8 @@ using protocol::ProduceResponse;
 namespace {
 
 constexpr const char* kNotAppended = "a produce request with acks=0 could not be appended";
-// A producer with so many earlier requests in flight probably has more that wait for a response.
-constexpr size_t kBlockedInFlight = 2;
+// A producer with so many requests in flight probably has more that wait for a response.
+constexpr size_t kBlockedDepth = 3;
 
 void refuse(ProduceResponse::Partition& out, const Fault& fault) {
   out.error_code = error_of(fault);
@@ -168,7 +168,7 @@ bool Produce::append(const PartitionKey& key, ProduceResponse::Partition& out,
   } else if (const auto& appended = std::get<Faulty<Appended>>(begun); appended) {
     waiting_.push_back({&out, key, *appended, nullptr, without_id});
     report_offsets(out, *appended);
-    if (connection_.in_flight < kBlockedInFlight) replica->expect_no_successor();
+    if (connection_.depth < kBlockedDepth) replica->expect_no_successor();
   } else {
     refuse(out, retriable_without_id(appended.error(), without_id));
     redirect(key, out);

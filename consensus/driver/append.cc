@@ -136,9 +136,6 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
                                          static_cast<size_t>(plan->last - plan->first) + 1);
     Result<std::vector<Entry>> read = [&] {
       const GroupUse use(g->uses);
-      // Commits may wait for a voter, but nobody waits for a new replica's old entries.
-      std::optional<Background> background;
-      if (kind != Kind::kLive && !g->raft.configuration().is_voter(to)) background.emplace(task);
       return g->log.read_entries(task, plan->first, std::min(bytes, allowed), most);
     }();
     g = driver_.find(key, incarnation);

@@ -30,7 +30,6 @@ constexpr size_t kVectorsPerCall = 128;
 constexpr uint32_t kTriesPerTurn = 32;
 // This much of a file is looked up in the page cache, and sent, at a time.
 constexpr uint64_t kFileChunk = 512_KiB;
-constexpr uint64_t kFileTurn = 128_KiB;  // Takes about 0.1 ms.
 // Bytes sent or received before the fiber yields: about a hundred microseconds.
 constexpr size_t kPiece = 512 << 10;
 // With a full socket buffer the kernel compacts it at every write, for milliseconds if many peers
@@ -243,17 +242,10 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
       warm_until = std::min(end, position + kFileChunk);
       TRY(source->warm(task, loop_.disk_queue(), position, warm_until - position));
     }
-    uint64_t piece = warm_until - position;
-    // Only a consumer that lags gets records from files.
-    if (loop_.clients_write(loop_.now())) {
-      piece = std::min(piece, kFileTurn);
-      const Background background(task);
-      loop_.yield(task);
-    }
     TRY(may_try(task));
     ++loop_.counters().net_sends;
     auto at = static_cast<off_t>(position);
-    const ssize_t sent = sendfile(fd_.get(), source->fd(), &at, piece);
+    const ssize_t sent = sendfile(fd_.get(), source->fd(), &at, warm_until - position);
     if (sent > 0) {
       loop_.counters().net_bytes_sent += static_cast<uint64_t>(sent);
       sent_ += static_cast<uint64_t>(sent);

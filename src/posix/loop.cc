@@ -149,22 +149,27 @@ void Loop::round() {
 }
 
 // Beside writes, each turn earns a pause three times as long. The loop then sleeps, which also
-// leaves the core to the disk's threads. Later turns make up for a sleep that ends late. Ready
+// leaves the core to the disk's threads. Later turns make up for a sleep that ends late. A fiber
+// whose turn was long pauses alone, or it would starve those that need many short turns. Ready
 // fibers go first, but not without end.
 void Loop::take_background_turn() {
+  constexpr Duration kSharedTurnMax = 200_us;
   constexpr Duration kPauseMax = 10_ms;
   constexpr Duration kCreditMax = 2_ms;
   constexpr Duration kOverdue = 300_us;
   const Instant began = monotonic_now();
   if (began < background_at_ || (has_ready() && began < background_ran_at_ + kOverdue)) return;
   send_outbox();
-  run_background();
+  Task* const task = run_background();
   const Instant ended = background_ran_at_ = monotonic_now();
-  background_at_ =
-      clients_write(ended)
-          ? std::min(std::max(background_at_, began - kCreditMax) + (ended - began) * 4,
-                     ended + kPauseMax)
-          : now_;
+  const Duration turn = ended - began;
+  if (!clients_write(ended))
+    background_at_ = now_;
+  else if (turn <= kSharedTurnMax || task == nullptr)
+    background_at_ =
+        std::max(background_at_, began - kCreditMax) + std::min(turn, kSharedTurnMax) * 4;
+  else
+    hold(*task, ended + std::min(turn * 3, kPauseMax));
 }
 
 // A disk's thread on this core must not wait for our time slice while we do only low-priority work.

@@ -156,18 +156,25 @@ bool Scheduler::run_one() {
   return true;
 }
 
-void Scheduler::run(Task& task) {
-  // It stays ready, so nothing but the timer brings it back.
-  if (task.held_until_ != Instant{}) [[unlikely]]
-    return set_deadline(task, std::exchange(task.held_until_, Instant{}));
+bool Scheduler::run(Task& task) {
+  if (task.held_until_ != Instant{}) [[unlikely]] {
+    // It stays ready, so nothing but the timer brings it back.
+    set_deadline(task, std::exchange(task.held_until_, Instant{}));
+    return true;
+  }
   task.has_run_ = true;
   running_ = &task;
   task.fiber_.resume();
   running_ = nullptr;
-  if (task.fiber_.finished()) return finish(task);
-  if (task.in_untrimmed_ != 0) return;
-  untrimmed_.push_back(&task);
-  task.in_untrimmed_ = untrimmed_.size();
+  if (task.fiber_.finished()) {
+    finish(task);
+    return false;
+  }
+  if (task.in_untrimmed_ == 0) {
+    untrimmed_.push_back(&task);
+    task.in_untrimmed_ = untrimmed_.size();
+  }
+  return true;
 }
 
 void Scheduler::remove_untrimmed(Task& task) {

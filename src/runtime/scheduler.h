@@ -190,8 +190,8 @@ class Scheduler {
   void yield(Task& task);
   /// Until `deadline`. Errors: kCancelled.
   Result<> sleep_until(Task& task, Instant deadline);
-  /// A fault of the simulator: the fiber's next turn begins no earlier than `until`, whenever its
-  /// wait ends. Other fibers run meanwhile.
+  /// The fiber's next turn begins no earlier than `until`, whenever its wait ends. Other fibers run
+  /// meanwhile.
   void hold(Task& task, Instant until) { task.held_until_ = until; }
 
   /// The crash of a node: unwinds every fiber, the youngest first, so that children go before the
@@ -223,8 +223,12 @@ class Scheduler {
   /// Whether run_one() last ran a low-priority fiber.
   bool ran_low_priority() const { return ran_low_priority_; }
   bool has_background() const { return background_.size() > 0; }
-  /// Runs the background fiber that has waited longest. There must be one.
-  void run_background() { run(background_.take(0)); }
+  /// Runs the background fiber that has waited longest. There must be one. Returns it if it is
+  /// still background work after the turn.
+  Task* run_background() {
+    Task& task = background_.take(0);
+    return run(task) && task.background_ ? &task : nullptr;
+  }
 
  private:
   /// Fibers that are ready, the longest waiting first.
@@ -243,7 +247,8 @@ class Scheduler {
   friend class WaitQueue;
   friend class Scope;
   void make_ready(Task& task, Task::Wake why);
-  void run(Task& task);
+  /// Returns false if the fiber has ended.
+  bool run(Task& task);
   void finish(Task& task);
   void remove_untrimmed(Task& task);
   void unwind(Task& task);

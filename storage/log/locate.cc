@@ -65,18 +65,16 @@ Result<LocatedBatches> Log::locate_in(Task& task, Segment& segment, Offset from,
   return found;
 }
 
-// Several at once: a partition's runs lie apart, and the kernel does not read ahead for them. But
-// the sync of a client's write would queue at the disk behind all of them.
+// Several at once: a partition's runs lie apart, and the kernel does not read ahead for them.
 Result<> Log::verify_chunks(Task& task, Segment& segment, size_t from, size_t to) {
+  constexpr size_t kAtOnce = 4;
   Runtime& runtime = store_.runtime();
-  const size_t at_once = runtime.scheduler().clients_write(runtime.now()) ? 1 : 4;
   std::vector<size_t> unverified;
   for (size_t i = from; i < to; ++i)
     if (segment.chunks()[i].has_batches() && segment.trusted_until(i) <= runtime.now())
       unverified.push_back(i);
-  return for_each_at_once(task, runtime, "storage/verify", std::span(unverified), at_once,
+  return for_each_at_once(task, runtime, "storage/verify", std::span(unverified), kAtOnce,
                           [&](Task& one, size_t i) -> Result<> {
-                            const Background background(one);
                             TRY(segment.check_chunk(one, segment.chunks()[i].first_index));
                             segment.trusted_until(i) =
                                 runtime.now() + store_.options().verified_for;

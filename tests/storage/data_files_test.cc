@@ -355,19 +355,6 @@ TEST_F(DataFilesTest, AChunkIsVerifiedBeforeItIsSentAndAgainLater) {
   EXPECT_TRUE(locate().ranges.empty());
 }
 
-TEST_F(DataFilesTest, ALaggingFetchHasOneReadInFlightWhileClientsWrite) {
-  options.data_file_bytes = options.segment_bytes = 1_MiB;
-  start();
-  write(12);
-  for (const bool writes : {false, true}) {
-    world.pass(options.verified_for);
-    if (writes) append_batches(log(1), Term(1), 1, 100);
-    world.disk.reads_in_flight_max = 0;
-    ASSERT_FALSE(locate(10 * kBatch).ranges.empty());
-    EXPECT_EQ(world.disk.reads_in_flight_max, writes ? 1 : 4);
-  }
-}
-
 TEST_F(DataFilesTest, InspectListsTheRuns) {
   start();
   write(1, 2);

@@ -49,9 +49,7 @@ class TestFile final : public File {
     return {};
   }
   Result<size_t> read_at(Task& task, uint64_t position, MutableBytes into) override {
-    disk_.reads_in_flight_max = std::max(disk_.reads_in_flight_max, ++disk_.reads_in_flight);
     task.scheduler().yield(task);
-    --disk_.reads_in_flight;
     const std::optional<uint64_t> at = disk_.unreadable_at;
     if (path_ == disk_.unreadable && (!at || (*at >= position && *at - position < into.size())))
       return fail(Errc::kIo, path_);

@@ -60,8 +60,6 @@ class TestDisk final : public Disk {
   /// Reads of this path fail, if they touch this byte of it or it is of no byte.
   std::string unreadable;
   std::optional<uint64_t> unreadable_at;
-  int reads_in_flight = 0;
-  int reads_in_flight_max = 0;
   uint64_t writes = 0;
   uint64_t written_bytes = 0;
   uint64_t punched_bytes = 0;

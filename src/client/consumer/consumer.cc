@@ -24,6 +24,7 @@ struct Consumer::Partition {
   Offset first_found = kNoOffset;
   Offset high_watermark = kNoOffset;
   int32_t read_epoch = -1;    ///< Epoch of the batch before `position`; -1: none was read.
+  Offset read_epoch_from;     ///< The records from here to `position` all have that epoch.
   int32_t leader_epoch = -1;  ///< The leadership under which `position` was last known to be good.
   Offset oversized_at = kNoOffset;  ///< The record that the last fetch found too large.
   bool fetching = false;
@@ -112,6 +113,8 @@ void Consumer::assign(const TopicPartition& from, StartAt at) {
   made->start = at;
   made->first_found = first_found(from);
   if (at.kind == StartAt::kOffset) made->position = Offset(at.value);
+  made->read_epoch = at.epoch;
+  made->read_epoch_from = made->position - 1;
   partitions_[from] = std::move(made);
   scratch_.unfinished().clear();  // A stream at the old position would keep its memory for ever.
 }
@@ -126,6 +129,11 @@ Offset Consumer::position(const TopicPartition& of) const {
   if (p == nullptr) return kNoOffset;
   const TopicView* topic = cluster_.find_topic(of.topic);
   return topic != nullptr && differ(topic->id, p->topic_id) ? kNoOffset : p->position;
+}
+
+int32_t Consumer::epoch_before(const TopicPartition& of, Offset offset) const {
+  const Partition* p = find(of);
+  return p != nullptr && p->read_epoch_from < offset && offset <= position(of) ? p->read_epoch : -1;
 }
 
 Offset Consumer::first_found(const TopicPartition& of) const {
@@ -231,6 +239,7 @@ Result<> Consumer::follow_topic(Partition& p, const TopicId& id) {
     if (p.other.topic_id == id && p.other.position != kNoOffset) {
       p.position = p.other.position;
       p.read_epoch = p.other.read_epoch;
+      p.read_epoch_from = p.position - 1;
       p.lost.reset();
     }
     p.other = left;
@@ -280,6 +289,8 @@ Result<> Consumer::find_start(Task& task, Partition& p, const LeaderView& leader
 // A new leader may lack what an old one gave away, if the log was allowed to lose it (KIP-320):
 // then reading on at the same number would skip other records in silence.
 Result<> Consumer::validate(Task& task, Partition& p, const LeaderView& leader, Instant deadline) {
+  // An epoch that was committed for a restored or mirrored topic may be one that it never had.
+  if (p.leader_epoch < 0 && p.read_epoch > leader.epoch && p.start.epoch >= 0) p.read_epoch = -1;
   if (p.read_epoch < 0 || p.read_epoch == leader.epoch) {
     p.leader_epoch = leader.epoch;
     return {};
@@ -314,6 +325,7 @@ Result<> Consumer::validate(Task& task, Partition& p, const LeaderView& leader, 
   if (observer_ != nullptr) observer_->on_reset(p.from, p.position, end.end_offset, why);
   p.position = end.end_offset;
   p.read_epoch = end.leader_epoch;
+  p.read_epoch_from = p.position - 1;
   return {};
 }
 
@@ -474,7 +486,11 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
   p.pause.reset();
   p.position = fetched->next;
   p.high_watermark = part.high_watermark;
-  if (fetched->leader_epoch >= 0) p.read_epoch = fetched->leader_epoch;
+  if (fetched->leader_epoch >= 0 && fetched->leader_epoch != p.read_epoch) {
+    p.read_epoch = fetched->leader_epoch;
+    const auto first = std::ranges::find(fetched->records, p.read_epoch, &ConsumedRecord::leader_epoch);
+    p.read_epoch_from = first == fetched->records.end() ? p.position - 1 : first->offset;
+  }
   if (observer_ != nullptr)
     observer_->on_poll(p.from, asked, fetched->next, fetched->records, part.high_watermark,
                        part.log_start_offset);

@@ -32,10 +32,13 @@ struct StartAt {
   Kind kind = kStart;
   /// The offset; the time in ms since 1970: first record of that time or later.
   int64_t value = 0;
+  /// With kOffset, the leader epoch of the record before, if that is known. A truncation of the
+  /// log since then is noticed.
+  int32_t epoch = -1;
 
   static StartAt start() { return {}; }
   static StartAt end() { return {kEnd, 0}; }
-  static StartAt offset(Offset o) { return {kOffset, o.value}; }
+  static StartAt offset(Offset o, int32_t epoch = -1) { return {kOffset, o.value, epoch}; }
   static StartAt time(WallTime t) { return {kTime, t.ms}; }
 };
 
@@ -86,6 +89,8 @@ class Consumer {
   /// Where the next read begins; kNoOffset while that is not known, also for a topic that has just
   /// been created again.
   Offset position(const TopicPartition& of) const;
+  /// The leader epoch of the record before `offset`, if that is of the last epoch read; else -1.
+  int32_t epoch_before(const TopicPartition& of, Offset offset) const;
   /// The first position that it has looked up, such as the end; kNoOffset if there is none.
   Offset first_found(const TopicPartition& of) const;
   /// One past the last readable offset when last heard; kNoOffset before.

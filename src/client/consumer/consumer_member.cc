@@ -99,7 +99,7 @@ Result<> ConsumerMember::begin_reading(Task& task, const std::set<TopicPartition
                                        uint64_t given) {
   TRY(learn_partitions(task, cluster_, {partitions.begin(), partitions.end()}));
   Backoff pause = cluster_.backoff();
-  std::map<TopicPartition, Offset> committed;
+  std::map<TopicPartition, Committed> committed;
   while (committed.size() < partitions.size()) {
     protocol::OffsetFetchRequest request = committed_question(options_.group, partitions);
     request.groups[0].member_id = place_.member;
@@ -127,7 +127,7 @@ Result<> ConsumerMember::commit(Task& task, const std::map<TopicPartition, Offse
   if (place.generation <= 0)
     return fail(Errc::kFenced, fmt::format("not a member of group {}", options_.group));
   const ErrorCode worst =
-      TRY(store_offsets(task, link_, options_.group, place, offsets, observer_, deadline));
+      TRY(store_offsets(task, link_, options_.group, place, offsets, consumer_, observer_, deadline));
   if (worst == ErrorCode::kNone) return {};
   if (link_.moved(worst)) return fail(Errc::kUnavailable, kafka_error(worst, options_.group));
   const bool out = worst == ErrorCode::kUnknownMemberId || worst == ErrorCode::kStaleMemberEpoch;

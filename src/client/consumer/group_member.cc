@@ -233,7 +233,7 @@ Result<bool> GroupMember::take_assignment(Task& task, const std::map<std::string
 
 Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition>& partitions) {
   Backoff pause = cluster_.backoff();
-  std::map<TopicPartition, Offset> committed;
+  std::map<TopicPartition, Committed> committed;
   std::set<TopicPartition> wanted(partitions.begin(), partitions.end());
   for (const TopicPartition& at : beginnings_.remembered()) wanted.insert(at);
   const Instant until = runtime_.now() + options_.session_timeout / 2;
@@ -250,10 +250,10 @@ Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition
     TRY(runtime_.sleep_for(task, pause.next()));
   }
   TRY(learn_partitions(task, cluster_, partitions));
-  for (const auto& [at, offset] : committed)
-    if (offset != kNoOffset) beginnings_.forget(at);
+  for (const auto& [at, from] : committed)
+    if (from.offset != kNoOffset) beginnings_.forget(at);
   for (const TopicPartition& at : partitions) {
-    if (committed.at(at) == kNoOffset && resets_to_end())
+    if (committed.at(at).offset == kNoOffset && resets_to_end())
       consumer_.assign(at, beginnings_.start_of(at));
     else
       assign_from(consumer_, options_.consumer, at, committed.at(at));
@@ -267,7 +267,7 @@ Result<> GroupMember::commit(Task& task, const std::map<TopicPartition, Offset>&
   if (offsets.empty()) return {};
   const GroupPlace place = place_;
   const ErrorCode worst =
-      TRY(store_offsets(task, link_, options_.group, place, offsets, observer_, deadline));
+      TRY(store_offsets(task, link_, options_.group, place, offsets, consumer_, observer_, deadline));
   if (worst == ErrorCode::kNone) return {};
   if (link_.moved(worst)) return fail(Errc::kUnavailable, kafka_error(worst, options_.group));
   rejoin_ = true;

@@ -13,7 +13,7 @@ bool is_passing(Errc code) {
 
 Result<> take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
                         int64_t mark, GroupObserver& observer,
-                        std::map<TopicPartition, Offset>& committed) {
+                        std::map<TopicPartition, Committed>& committed) {
   if (answer.groups.size() != 1) return {};
   if (is_denial(answer.groups[0].error_code))
     return std::unexpected(
@@ -27,23 +27,23 @@ Result<> take_committed(const protocol::OffsetFetchResponse& answer, Coordinator
       if (is_denial(p.error_code))
         return std::unexpected(kafka_error(p.error_code, "topic " + topic.name));
       if (p.error_code != ErrorCode::kNone) continue;
-      committed[{topic.name, p.partition_index}] = p.committed_offset;
+      committed[{topic.name, p.partition_index}] = {p.committed_offset, p.committed_leader_epoch};
       observer.on_committed(mark, {topic.name, p.partition_index}, p.committed_offset);
     }
   return {};
 }
 
 void assign_from(Consumer& consumer, const ConsumerOptions& options, const TopicPartition& at,
-                 Offset committed) {
-  if (committed != kNoOffset)
-    consumer.assign(at, StartAt::offset(committed));
+                 const Committed& committed) {
+  if (committed.offset != kNoOffset)
+    consumer.assign(at, StartAt::offset(committed.offset, committed.leader_epoch));
   else
     consumer.assign(at, options.reset_start());
 }
 
 Result<ErrorCode> store_offsets(Task& task, CoordinatorLink& link, const std::string& group,
                                 const GroupPlace& place,
-                                const std::map<TopicPartition, Offset>& offsets,
+                                const std::map<TopicPartition, Offset>& offsets, const Consumer& consumer,
                                 GroupObserver& observer, Instant deadline) {
   protocol::OffsetCommitRequest request;
   request.group_id = group;
@@ -56,6 +56,7 @@ Result<ErrorCode> store_offsets(Task& task, CoordinatorLink& link, const std::st
     auto& p = request.topics.back().partitions.emplace_back();
     p.partition_index = at.partition;
     p.committed_offset = offset;
+    p.committed_leader_epoch = consumer.epoch_before(at, offset);
   }
   const int64_t asked = observer.mark();
   const auto answer = link.ask(task, request, deadline, 9);

@@ -12,6 +12,11 @@ namespace taffrail::client {
 /// A member that was told so by its coordinator, or on the way there, asks again.
 bool is_passing(Errc code);
 
+struct Committed {
+  Offset offset = kNoOffset;
+  int32_t leader_epoch = -1;
+};
+
 /// An OffsetFetch of what `group` has committed of `partitions`, which are ordered by topic.
 template <class Partitions>
 protocol::OffsetFetchRequest committed_question(const std::string& group,
@@ -32,16 +37,16 @@ protocol::OffsetFetchRequest committed_question(const std::string& group,
 /// if the coordinator has moved. `mark` dates from when the request was sent. Errors: kRefused.
 Result<> take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
                         int64_t mark, GroupObserver& observer,
-                        std::map<TopicPartition, Offset>& committed);
+                        std::map<TopicPartition, Committed>& committed);
 /// Reads `at` from there on, or as the options say where nothing is committed.
 void assign_from(Consumer& consumer, const ConsumerOptions& options, const TopicPartition& at,
-                 Offset committed);
+                 const Committed& committed);
 
-/// Commits as `place`. The code of a partition that was not stored, or kNone. Errors: as
+/// Commits as `place`, with the epochs that `consumer` knows. The code of a partition that was not stored, or kNone. Errors: as
 /// CoordinatorLink::ask; then nobody knows what was stored.
 Result<protocol::ErrorCode> store_offsets(Task& task, CoordinatorLink& link,
                                           const std::string& group, const GroupPlace& place,
-                                          const std::map<TopicPartition, Offset>& offsets,
+                                          const std::map<TopicPartition, Offset>& offsets, const Consumer& consumer,
                                           GroupObserver& observer, Instant deadline);
 
 }  // namespace taffrail::client

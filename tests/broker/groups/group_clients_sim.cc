@@ -70,6 +70,39 @@ struct Reader {
   }
 };
 
+TEST(GroupMembers, ACommitOfALostRecordDoesNotSkipItsReplacement) {
+  BrokerWorld w(1, 3, with_groups());
+  w.create_topic("t", 1, 1);
+  const uint32_t leader = w.leader_of("t");
+  const auto write = [&] {
+    w.run([](Wire& wire) { (void)wire.produce("t", batch_of({"v"})); }, leader);
+  };
+  write();
+  w.world.run_fiber(w.cluster.client(1), [&](Task& task, Runtime& runtime) {
+    client::Cluster cluster(runtime, w.cluster.bootstrap());
+    GroupMember member(cluster, member_options());
+    const TopicPartition at{"t", 0};
+    EXPECT_EQ(member.poll(task, runtime.now() + 20_s).value().size(), 1u);
+    // It acts as if it had also read a second record, which was never synced.
+    const int32_t epoch = member.consumer().epoch_before(at, Offset(1));
+    member.consumer().assign(at, client::StartAt::offset(Offset(2), epoch));
+    EXPECT_TRUE(member.commit(task, {{at, Offset(2)}}, runtime.now() + 5_s));
+    EXPECT_TRUE(member.leave(task, runtime.now() + 5_s));
+    member.close(task);
+    cluster.close(task);
+  });
+  w.world.power_cut(w.cluster.broker(leader));
+  w.world.restart(w.cluster.broker(leader));
+  w.world.run_for(10_s);
+  for (int i = 0; i < 2; ++i) write();
+  Reader reader;
+  reader.start(w, "reader");
+  w.world.run_for(15_s);
+  reader.stop = true;
+  ASSERT_TRUE(w.world.run_until([&] { return reader.over; }, 10_s));
+  EXPECT_EQ(reader.records, 2u);
+}
+
 TEST(GroupMembers, ShareTakeOverAndReadOn) {
   BrokerWorld w(1, 3, with_groups());
   w.create_topic("t", 4, 3);

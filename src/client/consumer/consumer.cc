@@ -488,7 +488,8 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
   p.high_watermark = part.high_watermark;
   if (fetched->leader_epoch >= 0 && fetched->leader_epoch != p.read_epoch) {
     p.read_epoch = fetched->leader_epoch;
-    const auto first = std::ranges::find(fetched->records, p.read_epoch, &ConsumedRecord::leader_epoch);
+    const auto first =
+        std::ranges::find(fetched->records, p.read_epoch, &ConsumedRecord::leader_epoch);
     p.read_epoch_from = first == fetched->records.end() ? p.position - 1 : first->offset;
   }
   if (observer_ != nullptr)

@@ -126,8 +126,8 @@ Result<> ConsumerMember::commit(Task& task, const std::map<TopicPartition, Offse
   const GroupPlace place = place_;
   if (place.generation <= 0)
     return fail(Errc::kFenced, fmt::format("not a member of group {}", options_.group));
-  const ErrorCode worst =
-      TRY(store_offsets(task, link_, options_.group, place, offsets, consumer_, observer_, deadline));
+  const ErrorCode worst = TRY(
+      store_offsets(task, link_, options_.group, place, offsets, consumer_, observer_, deadline));
   if (worst == ErrorCode::kNone) return {};
   if (link_.moved(worst)) return fail(Errc::kUnavailable, kafka_error(worst, options_.group));
   const bool out = worst == ErrorCode::kUnknownMemberId || worst == ErrorCode::kStaleMemberEpoch;

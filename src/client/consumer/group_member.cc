@@ -266,8 +266,8 @@ Result<> GroupMember::commit(Task& task, const std::map<TopicPartition, Offset>&
                              Instant deadline) {
   if (offsets.empty()) return {};
   const GroupPlace place = place_;
-  const ErrorCode worst =
-      TRY(store_offsets(task, link_, options_.group, place, offsets, consumer_, observer_, deadline));
+  const ErrorCode worst = TRY(
+      store_offsets(task, link_, options_.group, place, offsets, consumer_, observer_, deadline));
   if (worst == ErrorCode::kNone) return {};
   if (link_.moved(worst)) return fail(Errc::kUnavailable, kafka_error(worst, options_.group));
   rejoin_ = true;

@@ -43,8 +43,9 @@ void assign_from(Consumer& consumer, const ConsumerOptions& options, const Topic
 
 Result<ErrorCode> store_offsets(Task& task, CoordinatorLink& link, const std::string& group,
                                 const GroupPlace& place,
-                                const std::map<TopicPartition, Offset>& offsets, const Consumer& consumer,
-                                GroupObserver& observer, Instant deadline) {
+                                const std::map<TopicPartition, Offset>& offsets,
+                                const Consumer& consumer, GroupObserver& observer,
+                                Instant deadline) {
   protocol::OffsetCommitRequest request;
   request.group_id = group;
   request.generation_id_or_member_epoch = place.generation;

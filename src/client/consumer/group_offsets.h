@@ -42,11 +42,12 @@ Result<> take_committed(const protocol::OffsetFetchResponse& answer, Coordinator
 void assign_from(Consumer& consumer, const ConsumerOptions& options, const TopicPartition& at,
                  const Committed& committed);
 
-/// Commits as `place`, with the epochs that `consumer` knows. The code of a partition that was not stored, or kNone. Errors: as
-/// CoordinatorLink::ask; then nobody knows what was stored.
+/// Commits as `place`, with the epochs that `consumer` knows. The code of a partition that was not
+/// stored, or kNone. Errors: as CoordinatorLink::ask; then nobody knows what was stored.
 Result<protocol::ErrorCode> store_offsets(Task& task, CoordinatorLink& link,
                                           const std::string& group, const GroupPlace& place,
-                                          const std::map<TopicPartition, Offset>& offsets, const Consumer& consumer,
-                                          GroupObserver& observer, Instant deadline);
+                                          const std::map<TopicPartition, Offset>& offsets,
+                                          const Consumer& consumer, GroupObserver& observer,
+                                          Instant deadline);
 
 }  // namespace taffrail::client

@@ -195,8 +195,8 @@ Result<> Compactor::pause(ByteCount bytes) {
   return {};
 }
 
-// A disk with a limit on its rate stalls all requests once a pass has used that up. So while clients
-// write, the pass leaves the disk alone for as long as its reads took.
+// A disk with a limit on its rate stalls all requests once a pass has used that up. So while
+// clients write, the pass leaves the disk alone for as long as its reads took.
 Result<> Compactor::spare_disk(Instant read_at) {
   constexpr Duration kSleepMin = 1_ms;
   constexpr Duration kSleepMax = 10_ms;

@@ -69,6 +69,10 @@ void Repairer::look() {
     unclean_since_.reset();
     for (const uint32_t i : brokers) cluster_.set_unclean(i, false);
   }
+  // An operator whose order had an effect does not hesitate over the next damage.
+  if (const uint64_t given_up = world_.noted(*NoteKind::find("partition.give_up"));
+      std::exchange(given_up_, given_up) != given_up)
+    attempts_.clear();
   for (const Remedy& remedy : kRemedies) {
     const auto broker = std::ranges::find_if(
         brokers, [&](uint32_t i) { return is_present(i) && (this->*remedy.is_needed)(i); });
@@ -219,8 +223,10 @@ void Repairer::elect_all(uint32_t /*broker*/) {
   });
 }
 
-// Brokers without a controller take no requests, so they are told at a start.
+// Brokers without a controller take no requests, so they are told at a start. The manual asks to
+// let all nodes open their logs first, which a disk whose sync still hangs cannot do.
 bool Repairer::needs_unclean_start(uint32_t broker) {
+  if (world_.now() < world_.quiet_from()) return false;
   const auto may_go_on = [this](uint32_t i) {
     return may_give_up(kMetadataPartition, cluster_.replica(i, kMetadataPartition));
   };

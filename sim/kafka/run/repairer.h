@@ -76,6 +76,7 @@ class Repairer {
   Instant since_{};  ///< When it began to attend. A fault may have caused an earlier stop.
   std::map<const Remedy*, Instant> needed_since_;
   std::map<const Remedy*, int> attempts_;  ///< Since no broker last needed that remedy.
+  uint64_t given_up_ = 0;  ///< The parts of logs that elections had given up at the last look.
   /// By broker: the starts in which a directory has failed since it was last replaced.
   std::map<uint32_t, std::set<uint64_t>> failed_starts_;
   std::optional<Instant> unclean_since_;  ///< Set while the brokers have the flag --unclean.

@@ -4,6 +4,17 @@
 
 namespace taffrail {
 
+void AbortedRanges::add(AbortedRange added) {
+  if (ranges_.empty() || ranges_.back().marker < added.marker) return ranges_.push_back(added);
+  const auto at = std::ranges::lower_bound(ranges_, added.marker, {}, &AbortedRange::marker);
+  for (auto later = at; later != ranges_.end(); ++later)
+    added.stable = std::min({added.stable, later->first, later->stable});
+  if (at->marker == added.marker)
+    *at = added;
+  else
+    ranges_.insert(at, added);
+}
+
 void AbortedRanges::drop_below(Offset start) {
   while (!ranges_.empty() && ranges_.front().marker < start) ranges_.pop_front();
 }

@@ -29,7 +29,9 @@ struct AbortedTransaction {
 /// outlive their records, which retention and compaction may remove at different times.
 class AbortedRanges {
  public:
-  void add(const AbortedRange& range) { ranges_.push_back(range); }
+  /// Inserts `added` in marker order, and replaces a range with the same marker. The stand-in for a
+  /// lost marker may precede markers that are here already. Its `stable` is then lowered to them.
+  void add(AbortedRange added);
   /// Forgets ranges below the log start offset `start`.
   void drop_below(Offset start);
   /// The ranges that overlap [`from`, `end`), by first offset: clients go through them in that

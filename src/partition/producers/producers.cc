@@ -36,20 +36,6 @@ void add_marker(ProducerState& state, const BatchView& batch, const EndMarker& m
   state.add(state.epoch, {kNoSequence, last, entry, batch.base_offset(), batch.max_timestamp()});
 }
 
-// The stand-in for a lost marker may precede markers that the table has applied already.
-void add_in_order(AbortedRanges& ranges, AbortedRange added) {
-  if (ranges.size() == 0 || ranges.all().back().marker < added.marker) return ranges.add(added);
-  const AbortedRanges old = std::exchange(ranges, {});
-  for (const AbortedRange& range : old.all())
-    if (range.marker < added.marker)
-      ranges.add(range);
-    else
-      added.stable = std::min({added.stable, range.first, range.stable});
-  ranges.add(added);
-  for (const AbortedRange& range : old.all())
-    if (range.marker > added.marker) ranges.add(range);
-}
-
 void note_loss(std::map<ProducerId, TransactionBegin>& begins, LogIndex lost) {
   for (auto& [id, begin] : begins)
     if (!begin.precedes_loss) begin = {begin.start, lost, true};
@@ -244,8 +230,7 @@ void ProducerTable::apply(const BatchView& batch, EntryId entry) {
   if (marker) begins_.erase(id);
   if (state.open != open) change_open(id, open, state.open);
   if (marker && !marker->commit && open != kNoOffset)
-    add_in_order(aborted_,
-                 {id, open, batch.base_offset(),
+    aborted_.add({id, open, batch.base_offset(),
                   std::min(oldest_open().value_or(batch.next_offset()), batch.next_offset())});
   // Once applied state has caught up with what was speculated, the two are the same.
   const auto it = pending_.find(id);

@@ -21,17 +21,12 @@ const NoteKind kNoteServe("partition.serve");
 
 constexpr Duration kReadRetry = 1_s;
 
-Offset open_since(const PartitionState& s, ProducerId producer) {
-  const auto state = s.producers.applied().find(producer);
-  return state == s.producers.applied().end() ? kNoOffset : state->second.open;
-}
-
 // Call before the producer table applies the marker.
 void note_applied_marker(const PartitionState& s, const BatchView& batch, LogIndex entry) {
   const std::optional<EndMarker> marker = read_end_marker(batch);
   if (!marker) return;
   s.runtime.note(kNoteApplyMarker, [&](Note& note) {
-    const Offset open = open_since(s, marker->producer);
+    const Offset open = s.producers.open_since(marker->producer);
     const Offset at = batch.base_offset();
     note.says("applies the {} marker of producer {} epoch {} at offset {} of {} (entry {}), {}",
               marker->commit ? "commit" : "abort", marker->producer.value, marker->epoch.value,
@@ -75,7 +70,7 @@ void note_expiry(const PartitionState& s, ProducerId id, EntryId newest, LogInde
 void apply_batch(PartitionState& s, const BatchView& batch, EntryId entry) {
   if (batch.is_control()) {
     // A stand-in may repeat a marker after which this state has seen the next transaction begin.
-    if (open_since(s, batch.producer_id()) > batch.base_offset()) return;
+    if (s.producers.open_since(batch.producer_id()) > batch.base_offset()) return;
     note_applied_marker(s, batch, entry.index);
   }
   s.producers.apply(batch, entry);
@@ -150,7 +145,7 @@ Result<> Applier::apply_missed_markers(Task& task) {
   if (applied_ != last || last.index < p_.log.prefix().index) return {};
   for (const Entry& entry : batches | std::views::reverse) {
     const BatchView batch = TRY(BatchView::parse(entry.payload));
-    if (batch.is_control() && open_since(p_, batch.producer_id()) != kNoOffset)
+    if (batch.is_control() && p_.producers.open_since(batch.producer_id()) != kNoOffset)
       apply_batch(p_, batch, last);
   }
   if (!batches.empty()) forget_transactions_from(p_, batches.back().meta);

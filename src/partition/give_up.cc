@@ -443,9 +443,8 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
     for (const auto& [id, state] : table->applied()) note_begin(id, state.open);
   }
   const auto is_open = [&](const ProducerTable& table, ProducerId id) {
-    const auto now = table.applied().find(id);
-    return now != table.applied().end() && now->second.open != kNoOffset &&
-           now->second.open < gap.base_offset;
+    const Offset since = table.open_since(id);
+    return since != kNoOffset && since < gap.base_offset;
   };
   for (const auto& [id, state] : before.applied()) {
     if (state.open == kNoOffset || aborted.contains(id)) continue;

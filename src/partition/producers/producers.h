@@ -139,6 +139,11 @@ class ProducerTable {
   std::optional<Offset> oldest_open() const {
     return open_.empty() ? std::nullopt : std::optional(open_.begin()->first);
   }
+  /// The first offset of the producer's open transaction in the applied state, or kNoOffset.
+  Offset open_since(ProducerId id) const {
+    const auto state = applied_.find(id);
+    return state == applied_.end() ? kNoOffset : state->second.open;
+  }
   size_t size() const { return applied_.size(); }
   /// Whether the applied state has no trace of a transaction.
   bool is_plain() const {

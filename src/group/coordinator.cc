@@ -13,12 +13,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-Effects effects_of(const std::string& group) {
-  Effects out;
-  out.group = group;
-  return out;
-}
-
 // The record of each offset repeats the group's name: in this commit, in a snapshot, and when the
 // group is deleted. `pending` offsets are appended and not yet in `stored`.
 bool name_fits(const CommitRequest& request, const StoredGroup* stored, size_t pending) {

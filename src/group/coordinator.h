@@ -164,6 +164,8 @@ class Coordinator {
   using Groups = std::map<std::string, Live, std::less<>>;
 
   bool is_unwritten(const std::string& group, const Live& live) const;
+  /// Whether the group has neither members nor offsets once `expiring` of its offsets are deleted.
+  static bool is_abandoned(const StoredGroup& stored, const Live* live, size_t expiring);
   /// Whether a group that is no share group has the id.
   bool is_taken(const std::string& group);
   /// Null if there is no such group, or if it is a share group.

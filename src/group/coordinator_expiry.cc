@@ -31,6 +31,11 @@ bool Coordinator::is_unwritten(const std::string& group, const Live& live) const
          live.is_classic() && live.classic->state() == ClassicGroup::State::kEmpty;
 }
 
+bool Coordinator::is_abandoned(const StoredGroup& stored, const Live* live, size_t expiring) {
+  return expiring == stored.offsets.size() && stored.staged.empty() &&
+         (live == nullptr || live->is_idle());
+}
+
 // Offsets expire as in Kafka (KIP-211): counted from the last commit if no member subscribes, from
 // the last member's departure if there were members, and never during a rebalance. For a consumer
 // group Kafka always counts from the commit, so that a mere restart can cost it a quiet partition's
@@ -87,8 +92,7 @@ std::vector<Effects> Coordinator::expire(WallTime wall, WallTime stamp) {
     const Live* live = it == groups_.end() ? nullptr : &it->second;
     // Unapplied records may change the result, so wait for the next round.
     if (live != nullptr && live->until > applied_) continue;
-    Effects out;
-    out.group = id;
+    Effects out = effects_of(id);
     // No offset expires before the time at which the group became empty is stored.
     if (live != nullptr && is_unwritten(id, *live))
       out.records.push_back(StateRecord{id, live->classic->value()});
@@ -111,12 +115,11 @@ std::vector<Effects> Coordinator::expire(WallTime wall, WallTime stamp) {
     }
     for (TopicPartition& at : expired(stored, live, wall))
       out.records.push_back(OffsetRecord{id, std::move(at), {}});
-    const bool nothing_left = out.records.size() == stored.offsets.size() && stored.staged.empty();
-    const bool idle = live == nullptr || live->is_idle();
-    if (nothing_left && idle && stored.state) out.records.push_back(StateRecord{id, {}});
-    if (nothing_left && idle && !stored.consumers.empty()) find_or_make(id).consumer->remove(out);
-    if (nothing_left && idle && !stored.streams.empty())
-      find_or_make(id).streams_group->remove(out);
+    if (is_abandoned(stored, live, out.records.size())) {
+      if (stored.state) out.records.push_back(StateRecord{id, {}});
+      if (!stored.consumers.empty()) find_or_make(id).consumer->remove(out);
+      if (!stored.streams.empty()) find_or_make(id).streams_group->remove(out);
+    }
     if (!out.records.empty()) all.push_back(std::move(out));
   }
   return all;
@@ -127,10 +130,9 @@ bool Coordinator::has_expired(WallTime wall) const {
     const auto& [id, stored] = group;
     const auto it = groups_.find(id);
     const Live* live = it == groups_.end() ? nullptr : &it->second;
-    const bool idle = live == nullptr || live->is_idle();
-    return (idle && stored.offsets.empty() && stored.staged.empty()) ||
-           is_undated(stored.consumers) || is_undated(stored.streams) ||
-           (live != nullptr && is_unwritten(id, *live)) || !expired(stored, live, wall).empty();
+    return is_abandoned(stored, live, 0) || is_undated(stored.consumers) ||
+           is_undated(stored.streams) || (live != nullptr && is_unwritten(id, *live)) ||
+           !expired(stored, live, wall).empty();
   });
 }
 

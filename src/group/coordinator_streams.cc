@@ -9,8 +9,7 @@ Effects Coordinator::streams_heartbeat(const Call& call, const StreamsGroup::Req
                                        const std::string& client_id,
                                        const std::string& client_host) {
   const std::string& group = request.group_id;
-  Effects out;
-  out.group = group;
+  Effects out = effects_of(group);
   std::optional<StreamsRefusal> refusal = StreamsGroup::check(request);
   const Live* known = refusal ? nullptr : find(group);
   const bool is_new = known == nullptr || known->streams() == nullptr;
@@ -44,8 +43,7 @@ Effects Coordinator::streams_heartbeat(const Call& call, const StreamsGroup::Req
 }
 
 Effects Coordinator::streams_describe(const Call& call, const std::string& group) {
-  Effects out;
-  out.group = group;
+  Effects out = effects_of(group);
   protocol::StreamsGroupDescribeResponse::DescribedGroup described;
   described.group_id = group;
   if (group.empty()) {

@@ -55,8 +55,7 @@ Effects Coordinator::forget_topics(const std::string& group, const std::set<Topi
   }
   const StoredGroup* stored = table_.find(group);
   const auto live = groups_.find(group);
-  Effects out;
-  out.group = group;
+  Effects out = effects_of(group);
   for (const std::string& name : names) {
     if (out.records.size() >= kRecordsPerTurn) break;
     after = name;

@@ -136,4 +136,11 @@ struct Effects {
   std::vector<Change> changes = {};
 };
 
+/// A decision about `group` that has no records or replies yet.
+inline Effects effects_of(const std::string& group) {
+  Effects out;
+  out.group = group;
+  return out;
+}
+
 }  // namespace taffrail::group

@@ -16,14 +16,8 @@ namespace {
 /// As in Kafka: the length of a UUID's text.
 constexpr size_t kShareMemberIdMax = 36;
 
-Effects decision_on(const std::string& group) {
-  Effects out;
-  out.group = group;
-  return out;
-}
-
 Effects only_answer(const Call& call, const std::string& group, Answer answer) {
-  Effects out = decision_on(group);
+  Effects out = effects_of(group);
   out.replies.push_back({call.token, std::move(answer)});
   return out;
 }
@@ -78,7 +72,7 @@ ShareGroups::ShareGroups(const Table& stored, const Options& options, const Topi
     : context_{options, topics}, is_taken_(std::move(is_taken)) {
   for (const auto& [id, state] : stored.shares()) {
     find_or_make(id, state, now).has_lost_id = stored.find(id) != nullptr;
-    settle(decision_on(id));
+    settle(effects_of(id));
   }
 }
 
@@ -123,7 +117,7 @@ Effects ShareGroups::heartbeat(const ShareGroup::Beat& beat) {
     if (taken || beat.request.member_epoch != ShareGroup::Request::kJoin)
       return refusal(ErrorCode::kGroupIdNotFound, why_no_share_group(group, taken));
   }
-  Effects out = decision_on(group);
+  Effects out = effects_of(group);
   find_or_make(group).group.heartbeat(beat, out);
   settle(out);
   return out;
@@ -195,7 +189,7 @@ Effects ShareGroups::reset(const Call& call, const std::string& group,
 
 Effects ShareGroups::drop(const Call& call, const std::string& group,
                           const std::vector<TopicId>& topics) {
-  Effects out = decision_on(group);
+  Effects out = effects_of(group);
   OffsetsReply reply{check_change(group, false), {}};
   if (reply.error == ErrorCode::kNone) reply.items = groups_.at(group).group.drop(topics, out);
   out.replies.push_back({call.token, std::move(reply)});
@@ -223,7 +217,7 @@ void ShareGroups::confirm(const std::string& group, const PartitionKey& key, int
   const auto it = groups_.find(group);
   if (it == groups_.end()) return;
   it->second.group.confirm(key, serial, now);
-  settle(decision_on(group));
+  settle(effects_of(group));
 }
 
 bool ShareGroups::has_added_partitions() const {
@@ -234,7 +228,7 @@ bool ShareGroups::has_added_partitions() const {
 std::vector<Effects> ShareGroups::open_added_partitions() {
   std::vector<Effects> all;
   for (auto& [group, entry] : groups_) {
-    Effects out = decision_on(group);
+    Effects out = effects_of(group);
     entry.group.open_added_partitions(out);
     if (!out.records.empty()) all.push_back(std::move(out));
   }
@@ -253,7 +247,7 @@ std::vector<Effects> ShareGroups::forget_topics(const std::set<TopicId>& unknown
   std::vector<Effects> all;
   if (unknown.empty()) return all;
   for (auto& [group, entry] : groups_) {
-    Effects out = decision_on(group);
+    Effects out = effects_of(group);
     entry.group.forget_topics(unknown, out);
     if (!out.records.empty()) all.push_back(std::move(out));
   }
@@ -262,7 +256,7 @@ std::vector<Effects> ShareGroups::forget_topics(const std::set<TopicId>& unknown
 
 void ShareGroups::on_time(Instant now, std::vector<Effects>& out) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
-    Effects effects = decision_on(deadlines_.begin()->second);
+    Effects effects = effects_of(deadlines_.begin()->second);
     groups_.at(effects.group).group.on_time(now, effects);
     settle(effects);
     if (!effects.records.empty()) out.push_back(std::move(effects));
@@ -284,13 +278,13 @@ void ShareGroups::appended(const Effects& effects, LogIndex index) {
 
 void ShareGroups::refused(const Effects& effects, Instant now) {
   find_or_make(effects.group).group.undo(effects.undo, now);
-  settle(decision_on(effects.group));
+  settle(effects_of(effects.group));
 }
 
 void ShareGroups::applied(LogIndex index) {
   context_.applied = index;
   for (; !written_.empty() && written_.front().first <= index; written_.pop_front())
-    settle(decision_on(written_.front().second));
+    settle(effects_of(written_.front().second));
 }
 
 LogIndex ShareGroups::depends_on(const std::string& group) const {

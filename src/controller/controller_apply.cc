@@ -98,10 +98,7 @@ Result<SalvagedImage> extend_snapshot(Task& task, Salvage& salvage, const OlderS
 // The leader reports the loss later, and may fail first. So the image itself has to tell every node
 // that its retention and its rules may be out of date.
 void mark_loss(ClusterImage& image, LogIndex index) {
-  ConfigMap configs = image.cluster_configs();
-  for (const std::string_view key : {kRetentionPausedConfig, kUnconfirmedLossConfig})
-    configs[std::string(key)] = "true";
-  (void)image.apply(SetConfigs{{}, std::move(configs)}, index);
+  (void)image.apply(SetConfigs{{}, configs_after_rewind(image, /*is_loss=*/true)}, index);
 }
 
 Result<> install_image(Task& task, Log& log, EntryId last, const Configuration& members,

@@ -34,10 +34,7 @@ Decision decide_rewind(const ClusterImage& image, const RewindCommand& command,
   // Every restored node reports. A late one must not pause what the operator has resumed.
   if (!is_restore || command.generation != record.generation) {
     raise_floors(record, image, context);
-    ConfigMap configs = image.cluster_configs();
-    configs[std::string(kRetentionPausedConfig)] = "true";
-    if (!is_restore) configs[std::string(kUnconfirmedLossConfig)] = "true";
-    out.records.push_back(SetConfigs{{}, std::move(configs)});
+    out.records.push_back(SetConfigs{{}, configs_after_rewind(image, /*is_loss=*/!is_restore)});
   }
   if (is_restore) {
     if (command.generation != record.generation) {

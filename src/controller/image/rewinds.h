@@ -55,6 +55,14 @@ inline bool has_unconfirmed_loss(const ClusterImage& image) {
          find_registered_loss(image, kLossUnreported) != nullptr;
 }
 
+/// The cluster's configs with retention paused. `is_loss` adds the mark of an unconfirmed loss.
+inline ConfigMap configs_after_rewind(const ClusterImage& image, bool is_loss) {
+  ConfigMap configs = image.cluster_configs();
+  configs[std::string(kRetentionPausedConfig)] = "true";
+  if (is_loss) configs[std::string(kUnconfirmedLossConfig)] = "true";
+  return configs;
+}
+
 /// The floor of producer ids and revisions: 1,000 for each millisecond. Whatever the clock says, it
 /// leaves space below 2^53, above which JSON's readers lose digits.
 constexpr int64_t wide_floor(WallTime now) {

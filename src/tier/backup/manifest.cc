@@ -107,10 +107,12 @@ uint64_t line_id(const PartitionKey& key, uint64_t line) {
   return mix64(line, crc32c(as_bytes(key.topic.text())));
 }
 
+std::string text_of_line_id(uint64_t id) { return fmt::format("{:016x}", id); }
+
 std::string purged_folder(const std::string& archive) { return archive + "/purged/"; }
 
 std::string purge_mark(const std::string& backup, uint64_t line_id) {
-  return fmt::format("{}/{:016x}", backup, line_id);
+  return backup + "/" + text_of_line_id(line_id);
 }
 
 Result<std::vector<std::string>> read_purged(Task& task, s3::Bucket& bucket,
@@ -130,7 +132,7 @@ Result<std::vector<std::string>> read_purged(Task& task, s3::Bucket& bucket,
 void leave_out_purged(Manifest& manifest, const std::vector<std::string>& purged) {
   const std::set<std::string> ids(purged.begin(), purged.end());
   for (TierPartition& p : manifest.partitions) {
-    if (!ids.contains(fmt::format("{:016x}", line_id(p.key, p.line)))) continue;
+    if (!ids.contains(text_of_line_id(line_id(p.key, p.line)))) continue;
     p = {.key = p.key, .is_repeated = true};
     std::erase_if(manifest.queues, [&](const TierQueueStart& one) { return one.key == p.key; });
     manifest.backup.is_whole = false;

@@ -37,6 +37,8 @@ std::string backups_folder(const std::string& archive);
 /// The number by which an operator names a line. A restored topic has the lines of its source, so
 /// the topic is a part of it.
 uint64_t line_id(const PartitionKey& key, uint64_t line);
+/// That number as messages and the marks of purges spell it: 16 hexadecimal digits.
+std::string text_of_line_id(uint64_t id);
 /// "ARCHIVE/purged/". A manifest never changes, so an object there records each purge of an entry.
 std::string purged_folder(const std::string& archive);
 /// The name of such an object within the folder: "BACKUP/LINE_ID".

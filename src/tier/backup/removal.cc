@@ -14,7 +14,7 @@ namespace {
 const NoteKind kNoteExpireBackup("tier.expire");
 
 std::string text_of_line(const LineKey& line) {
-  return fmt::format("{:016x}", line_id(line.first, line.second));
+  return text_of_line_id(line_id(line.first, line.second));
 }
 
 std::string kept_folder(const Steward& steward) { return steward.archive.name + "/kept/"; }

@@ -23,8 +23,7 @@ Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> 
   const auto read = [&](Task& reader, BackupRecord& one) -> Result<> {
     const Result<BackupRecord> head =
         read_manifest_head(reader, *steward.bucket, one.archive, one.id, steward.soon());
-    if (!head && !is_lost(head.error()) && head.error().code != Errc::kUnsupported)
-      return std::unexpected(head.error());
+    if (!head && !is_unreadable_manifest(head.error())) return std::unexpected(head.error());
     if (!head) one.trouble = head.error().detail();
     one = head.value_or(one);
     one.is_written = true;

@@ -79,6 +79,10 @@ TierTopic outline_of(const ClusterImage& image, const TopicRecord& topic);
 inline bool is_lost(const Error& error) {
   return error.code == Errc::kNotFound || error.code == Errc::kCorrupt;
 }
+/// Whether no retry can read the manifest, because it is lost or has a later format.
+inline bool is_unreadable_manifest(const Error& error) {
+  return is_lost(error) || error.code == Errc::kUnsupported;
+}
 
 /// Each has the folder of its partition, and its number.
 using PurgedLines = std::set<std::pair<std::string, uint64_t>>;

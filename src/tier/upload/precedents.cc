@@ -67,8 +67,7 @@ Result<std::vector<Precedents::Precedent>> Precedents::read(Task& task, Shard& s
     const Result<Manifest> manifest =
         read_manifest(task, *steward.bucket, steward.archive.name, id, steward.soon());
     if (!manifest) {
-      if (backup::is_lost(manifest.error()) || manifest.error().code == Errc::kUnsupported)
-        continue;
+      if (backup::is_unreadable_manifest(manifest.error())) continue;
       return std::unexpected(manifest.error());
     }
     has_own |= !is_foreign;

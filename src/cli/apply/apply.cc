@@ -12,8 +12,8 @@
 #include "cli/records/input.h"
 #include "cli/schema/address.h"
 #include "cli/with_cluster.h"
+#include "client/admin/access_admin.h"
 #include "controller/configs/features.h"
-#include "protocol/messages/describe_cluster.h"
 #include "schema/schema.h"
 
 namespace taffrail::cli {
@@ -78,11 +78,9 @@ Result<> check_right_to_change_access(Task& task, Plan& plan) {
   const auto first = std::ranges::find_if(
       plan.steps, [](const Step& step) { return step.kind == "user" || step.kind == "rules"; });
   if (first == plan.steps.end()) return {};
-  protocol::DescribeClusterRequest request;
-  request.include_cluster_authorized_operations = true;
-  const auto rights = static_cast<security::Operations>(
-      TRY(plan.cluster.call_any(task, request, plan.session.deadline()))
-          .cluster_authorized_operations);
+  client::AccessAdmin access(plan.cluster);
+  const security::Operations rights =
+      TRY(access.own_rights(task, security::ResourceType::kCluster, "", plan.session.deadline()));
   if ((rights & bit_of(security::Operation::kAlter)) != 0) return {};
   return first->node->blame<void>(fail(Errc::kRefused, "this needs Alter on the cluster"));
 }

@@ -188,9 +188,7 @@ Outcome<std::vector<std::string>> Candidate::compare(Task& task, const Version& 
   const schema::SchemaPtr before = TRY(old);
   for (const schema::Newer newer : {schema::Newer::kReader, schema::Newer::kWriter}) {
     const bool is_backward = newer == schema::Newer::kReader;
-    if (is_backward ? level() == Level::kForward || level() == Level::kForwardTransitive
-                    : level() == Level::kBackward || level() == Level::kBackwardTransitive)
-      continue;
+    if (!(is_backward ? checks_backward(level()) : checks_forward(level()))) continue;
     const schema::Schema& reader = is_backward ? *parsed_->schema : *before;
     const schema::Schema& writer = is_backward ? *before : *parsed_->schema;
     const auto reasons = TRY(parser_.can_read(task, access_, reader, writer, newer,
@@ -205,14 +203,11 @@ Outcome<std::vector<std::string>> Candidate::compare(Task& task, const Version& 
 
 Outcome<std::vector<std::string>> Candidate::find_incompatibilities(Task& task,
                                                                     std::optional<int32_t> number) {
-  const bool is_transitive = level() == Level::kBackwardTransitive ||
-                             level() == Level::kForwardTransitive ||
-                             level() == Level::kFullTransitive;
   std::vector<const Version*> earlier;
   for (const Version& version : history_) {
     if (version.deleted || (number && *number != kLatest && *number != version.version)) continue;
     earlier.push_back(&version);
-    if (number || !is_transitive) break;
+    if (number || !is_transitive(level())) break;
   }
   if (earlier.empty() && number && *number != kLatest)
     return refuse(rest::kVersionNotFound, fmt::format("Version {} not found.", *number));

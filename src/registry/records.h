@@ -21,6 +21,20 @@ enum class Level : uint8_t {
   kFull,
   kFullTransitive,
 };
+/// Whether a new schema must read the data of earlier versions.
+constexpr bool checks_backward(Level level) {
+  return level != Level::kNone && level != Level::kForward && level != Level::kForwardTransitive;
+}
+/// Whether earlier versions must read the data of a new schema.
+constexpr bool checks_forward(Level level) {
+  return level != Level::kNone && level != Level::kBackward && level != Level::kBackwardTransitive;
+}
+/// Whether a new schema is compared with all earlier versions, and not only with the latest.
+constexpr bool is_transitive(Level level) {
+  return level == Level::kBackwardTransitive || level == Level::kForwardTransitive ||
+         level == Level::kFullTransitive;
+}
+
 enum class Mode : uint8_t { kReadWrite, kReadOnly, kReadOnlyOverride, kImport };
 
 /// Confluent's names, such as "BACKWARD" and "READWRITE". They are parsed in any case.

@@ -116,11 +116,11 @@ Result<> check_compatible(const schema::Schema& added,
   for (const schema::SchemaPtr& old : earlier | std::views::reverse) {
     if (old->type() != added.type()) return refuse("an earlier version has another type");
     std::vector<schema::Incompatibility> reasons;
-    if (!rule.starts_with("FORWARD")) reasons = TRY(added.can_read(*old, schema::Newer::kReader));
-    if (!rule.starts_with("BACKWARD") && reasons.empty())
+    if (checks_backward(level)) reasons = TRY(added.can_read(*old, schema::Newer::kReader));
+    if (checks_forward(level) && reasons.empty())
       reasons = TRY(old->can_read(added, schema::Newer::kWriter));
     if (!reasons.empty()) return refuse(reasons.front().message);
-    if (!rule.ends_with("TRANSITIVE")) break;
+    if (!is_transitive(level)) break;
   }
   return {};
 }

@@ -9,15 +9,8 @@
 namespace taffrail::registry {
 namespace {
 
-std::vector<schema::Dependency> dependencies_of(const Source& source) {
-  std::vector<schema::Dependency> dependencies;
-  for (const auto& [name, definition] : source.dependencies)
-    dependencies.push_back({name, definition->text});
-  return dependencies;
-}
-
 Result<schema::SchemaPtr> parse_source(const Source& source) {
-  return schema::parse(source.definition->type, source.definition->text, dependencies_of(source));
+  return schema::parse(source.definition->type, source.definition->text, source.dependency_texts());
 }
 
 size_t weight_of(const Source& source) { return source.size_bytes() + 4_KiB; }
@@ -115,7 +108,7 @@ Outcome<bool> Parser::has_text(Task& task, const Access& access, int32_t id, con
     compare(0, (*schema)->canonical(), (*schema)->normalized());
     if (source.definition->type != schema::Type::kAvro || source.dependencies.empty()) return;
     if (const auto whole =
-            schema::avro::write_out(source.definition->text, dependencies_of(source)))
+            schema::avro::write_out(source.definition->text, source.dependency_texts()))
       compare(1, whole->canonical, whole->normalized);
   };
   if (schema) TRY(workers_.run(task, access.user, access.deadline, source.size_bytes(), work));

@@ -7,55 +7,47 @@
 namespace taffrail::registry {
 namespace {
 
-class Resolver {
- public:
-  Resolver(const Table& table, Source& source) : table_(table), source_(source) {}
+struct TableFinder {
+  using Status = Outcome<>;
 
-  Outcome<> follow(const Definition& definition) {
-    for (const Reference& reference : definition.references) {
-      const Version* version = table_.find(reference.subject, reference.version);
-      const auto invalid = [&](std::string_view why) {
-        return refuse(rest::kInvalidSchema,
-                      fmt::format("Invalid schema: the reference \"{:.200}\" names version "
-                                  "{} of subject '{:.200}', which {}",
-                                  reference.name, reference.version, reference.subject, why));
-      };
-      if (version == nullptr) return invalid("does not exist");
-      if (std::ranges::find(path_, version) != path_.end()) return invalid("refers back to itself");
-      if (!names_.insert(reference.name).second) continue;
-      if (version->definition->type != source_.definition->type)
-        return invalid(fmt::format("is of type {}", schema::name_of(version->definition->type)));
-      bytes_ += reference.name.size() + version->definition->text.size();
-      path_.push_back(version);
-      TRY(check_limits());
-      TRY(follow(*version->definition));
-      path_.pop_back();
-      source_.dependencies.emplace_back(reference.name, version->definition);
-    }
-    return {};
+  Outcome<SubjectVersion> locate(const Reference& reference) const {
+    const Version* version = table.find(reference.subject, reference.version);
+    if (version == nullptr) return invalid(reference, "does not exist");
+    return SubjectVersion{reference.subject, version->version};
   }
 
- private:
-  Outcome<> check_limits() const {
-    if (path_.size() > kReferenceDepthMax)
+  Outcome<DefinitionPtr> read(const Reference& reference) const {
+    const DefinitionPtr& found = table.find(reference.subject, reference.version)->definition;
+    if (found->type == type) return found;
+    return invalid(reference, fmt::format("is of type {}", schema::name_of(found->type)));
+  }
+
+  static std::unexpected<Refusal> cycle(const Reference& reference) {
+    return invalid(reference, "refers back to itself");
+  }
+
+  static std::unexpected<Refusal> exceeded(ReferenceLimit limit) {
+    if (limit == ReferenceLimit::kDepth)
       return refuse(
           rest::kSchemaTooLarge,
           fmt::format("The schema's references are more than {} levels deep", kReferenceDepthMax));
-    if (names_.size() > kReferencesMax)
+    if (limit == ReferenceLimit::kCount)
       return refuse(rest::kSchemaTooLarge,
                     fmt::format("The schema needs more than {} others", kReferencesMax));
-    if (bytes_ > kReferencedBytesMax)
-      return refuse(rest::kSchemaTooLarge,
-                    fmt::format("The schemas that the schema refers to exceed {} bytes",
-                                kReferencedBytesMax));
-    return {};
+    return refuse(
+        rest::kSchemaTooLarge,
+        fmt::format("The schemas that the schema refers to exceed {} bytes", kReferencedBytesMax));
   }
 
-  const Table& table_;
-  Source& source_;
-  std::vector<const Version*> path_;
-  std::set<std::string_view> names_;
-  size_t bytes_ = 0;
+  static std::unexpected<Refusal> invalid(const Reference& reference, std::string_view why) {
+    return refuse(rest::kInvalidSchema,
+                  fmt::format("Invalid schema: the reference \"{:.200}\" names version "
+                              "{} of subject '{:.200}', which {}",
+                              reference.name, reference.version, reference.subject, why));
+  }
+
+  const Table& table;
+  schema::Type type;  ///< Of the schema at which the walk begins.
 };
 
 }  // namespace
@@ -67,9 +59,16 @@ size_t Source::size_bytes() const {
   return bytes;
 }
 
+std::vector<schema::Dependency> Source::dependency_texts() const {
+  std::vector<schema::Dependency> texts;
+  for (const auto& [name, dependency] : dependencies) texts.push_back({name, dependency->text});
+  return texts;
+}
+
 Outcome<Source> resolve(const Table& table, DefinitionPtr definition) {
   Source source{std::move(definition)};
-  TRY(Resolver(table, source).follow(*source.definition));
+  const TableFinder finder{table, source.definition->type};
+  TRY(ReferenceWalk(finder, source).follow(*source.definition));
   return source;
 }
 

@@ -17,37 +17,33 @@ constexpr ByteCount kRegistryResponseMax = 64_MiB;
 constexpr size_t kListedMax = 1'000'000;
 constexpr Duration kPauseBetweenRounds = 100_ms;
 
-/// Collects dependencies as the registry does: of several references with one name, the first.
-struct DependencyWalk {
-  Result<> follow(const registry::Definition& definition) {
-    for (const registry::Reference& reference : definition.references) {
-      const registry::SubjectVersion at{reference.subject, reference.version};
-      if (std::ranges::count(path, at) > 0)
-        return fail(Errc::kInvalid, fmt::format("version {} of subject {} refers back to itself",
-                                                at.version, at.subject));
-      if (!names.insert(reference.name).second) continue;
-      const Result<registry::DefinitionPtr> found = find(reference);
-      if (!found) return fail(found.error(), "the reference " + reference.name);
-      bytes += reference.name.size() + (*found)->text.size();
-      path.push_back(at);
-      if (path.size() > registry::kReferenceDepthMax || names.size() > registry::kReferencesMax ||
-          bytes > registry::kReferencedBytesMax)
-        return fail(Errc::kTooLarge,
-                    fmt::format("the references exceed {} levels, {} schemas or {} bytes",
-                                registry::kReferenceDepthMax, registry::kReferencesMax,
-                                registry::kReferencedBytesMax));
-      TRY(follow(**found));
-      path.pop_back();
-      dependencies.push_back({reference.name, (*found)->text});
-    }
-    return {};
+/// The Finder of a registry::ReferenceWalk whose caller supplies the schemas.
+struct CallersFinder {
+  using Status = Result<>;
+
+  static Result<registry::SubjectVersion> locate(const registry::Reference& reference) {
+    return registry::SubjectVersion{reference.subject, reference.version};
+  }
+
+  Result<registry::DefinitionPtr> read(const registry::Reference& reference) const {
+    Result<registry::DefinitionPtr> found = find(reference);
+    if (!found) return fail(found.error(), "the reference " + reference.name);
+    return found;
+  }
+
+  static std::unexpected<Error> cycle(const registry::Reference& reference) {
+    return fail(Errc::kInvalid, fmt::format("version {} of subject {} refers back to itself",
+                                            reference.version, reference.subject));
+  }
+
+  static std::unexpected<Error> exceeded(registry::ReferenceLimit) {
+    return fail(Errc::kTooLarge,
+                fmt::format("the references exceed {} levels, {} schemas or {} bytes",
+                            registry::kReferenceDepthMax, registry::kReferencesMax,
+                            registry::kReferencedBytesMax));
   }
 
   const FindReferenced& find;
-  std::vector<schema::Dependency> dependencies = {};
-  std::vector<registry::SubjectVersion> path = {};
-  std::set<std::string> names = {};
-  size_t bytes = 0;
 };
 
 bool may_pass(const Error& error) {
@@ -67,9 +63,10 @@ const json::Value* member_at(const json::Value& value,
 
 Result<schema::SchemaPtr> parse_definition(const registry::Definition& definition,
                                            const FindReferenced& find) {
-  DependencyWalk walk{find};
-  TRY(walk.follow(definition));
-  return schema::parse(definition.type, definition.text, walk.dependencies);
+  const CallersFinder finder{find};
+  registry::Source source;
+  TRY(registry::ReferenceWalk(finder, source).follow(definition));
+  return schema::parse(definition.type, definition.text, source.dependency_texts());
 }
 
 std::string subject_path(std::string_view subject) {

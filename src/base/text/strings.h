@@ -40,6 +40,13 @@ constexpr std::string_view without_blanks(std::string_view text) {
   return text.empty() ? text : text.substr(text.find_first_not_of(kBlanks));
 }
 
+/// Removes the first byte of `text` if it is one of `wanted`, and returns whether it was.
+constexpr bool take_one_of(std::string_view& text, std::string_view wanted) {
+  if (text.empty() || !wanted.contains(text.front())) return false;
+  text.remove_prefix(1);
+  return true;
+}
+
 /// Returns one piece more than `text` has separators. `separator` must not be empty.
 std::vector<std::string_view> split_at(std::string_view text, std::string_view separator);
 

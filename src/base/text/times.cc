@@ -6,15 +6,10 @@
 #include <chrono>
 
 #include "base/text/numbers.h"
+#include "base/text/strings.h"
 
 namespace taffrail {
 namespace {
-
-bool take_one_of(std::string_view& text, std::string_view wanted) {
-  if (text.empty() || !wanted.contains(text.front())) return false;
-  text.remove_prefix(1);
-  return true;
-}
 
 bool take_digits(std::string_view& text, size_t count, uint16_t& into) {
   if (text.size() < count || !read_number_into(text.substr(0, count), into)) return false;

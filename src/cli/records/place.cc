@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "base/text/times.h"
 #include "cli/base/quantity.h"
 
@@ -16,12 +17,6 @@ constexpr int64_t kMillisecondsFrom = 100'000'000'000;
 
 bool whole(std::string_view text, int64_t& value) {
   return !text.starts_with('-') && read_number_into(text, value);
-}
-
-bool take_char(std::string_view& text, std::string_view any_of) {
-  if (text.empty() || any_of.find(text.front()) == std::string_view::npos) return false;
-  text.remove_prefix(1);
-  return true;
 }
 
 }  // namespace
@@ -52,8 +47,8 @@ Result<Place> parse_place(std::string_view text, std::string_view option, Sessio
   int64_t number = 0;
   if (whole(text, number)) return Place{Place::kOffset, number};
   std::string_view rest = text;
-  const bool time = take_char(rest, "@");
-  if (std::string_view ago = rest; take_char(ago, "-")) {
+  const bool time = take_one_of(rest, "@");
+  if (std::string_view ago = rest; take_one_of(ago, "-")) {
     if (has_unit(ago)) {
       const Result<int64_t> ago_ms = parse_quantity(ago, BaseUnit::kMilliseconds);
       if (!ago_ms) return fail(ago_ms.error(), option);

@@ -363,12 +363,8 @@ class Redrive {
   int64_t skipped_ = 0;
 };
 
-// The producer reports a lost transactional id with several codes.
 bool is_taken_over(const Error& error) {
-  using enum protocol::ErrorCode;
-  const auto code = client::kafka_code(error);
-  return code == kProducerFenced || code == kInvalidProducerEpoch ||
-         code == kInvalidProducerIdMapping;
+  return protocol::fences_producer(client::kafka_code(error));
 }
 
 }  // namespace

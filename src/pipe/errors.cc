@@ -20,8 +20,8 @@ bool refuses_transactions(const Error& error) { return error.cause == Cause::kTr
 
 bool is_fenced(const Error& error) {
   using enum protocol::ErrorCode;
-  return has_error_code(error, {kProducerFenced, kInvalidProducerEpoch, kInvalidProducerIdMapping,
-                                kIllegalGeneration, kUnknownMemberId, kFencedInstanceId});
+  return protocol::fences_producer(client::kafka_code(error)) ||
+         has_error_code(error, {kIllegalGeneration, kUnknownMemberId, kFencedInstanceId});
 }
 
 bool is_invalid_record(const Error& error) {

@@ -153,6 +153,11 @@ enum class ErrorCode : int16_t {
 std::string_view error_name(ErrorCode code);
 /// Whether Kafka's clients try again by themselves.
 bool is_retriable(ErrorCode code);
+/// Whether the code tells a transactional producer that another one has taken over its id.
+constexpr bool fences_producer(ErrorCode code) {
+  return code == ErrorCode::kProducerFenced || code == ErrorCode::kInvalidProducerEpoch ||
+         code == ErrorCode::kInvalidProducerIdMapping;
+}
 /// The error code for a rejected batch.
 ErrorCode error_code(BatchFault fault);
 

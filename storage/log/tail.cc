@@ -113,7 +113,7 @@ ByteCount LogTail::rewrite_bytes() const {
   constexpr ByteCount kStateBytes = 512;
   const auto entries = static_cast<ByteCount>(outline_.last().index - segments_.flushed_index());
   return kStateBytes + entries * kWalFrameHeaderSize + unflushed_bytes() +
-         placed_.size() * (kPlaceSize + 4) - placed_bytes_;
+         placed_.size() * PlacedBatch::kEncodedBytes - placed_bytes_;
 }
 
 // --- Adding and dropping entries. ---

@@ -33,6 +33,8 @@ DataPlace read_place(ByteReader& in);
 
 /// Stands in the write-ahead log instead of a batch.
 struct PlacedBatch {
+  static constexpr size_t kEncodedBytes = kPlaceSize + sizeof(uint32_t);
+
   DataPlace place;
   uint32_t crc = 0;
   Slice encode() const;

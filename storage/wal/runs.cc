@@ -16,7 +16,6 @@ const NoteKind kNoteDataWrite("data.write");
 // Leaves the frames of long runs, log by log. Returns the bytes by which references would shorten
 // the group.
 ByteCount keep_long_runs(std::vector<WalFrame*>& frames, ByteCount run_min) {
-  constexpr ByteCount kReferenceBytes = 20;  // PlacedBatch::encode().
   std::ranges::sort(frames, {}, [](const WalFrame* f) { return std::pair(f->slot, f->sequence); });
   ByteCount all = 0;
   for (auto begin = frames.begin(), end = begin; begin != frames.end(); begin = end) {
@@ -24,7 +23,8 @@ ByteCount keep_long_runs(std::vector<WalFrame*>& frames, ByteCount run_min) {
     for (; end != frames.end() && (*end)->slot == (*begin)->slot; ++end)
       run += (*end)->payload.size();
     if (run >= run_min)
-      all += run - std::min(run, kReferenceBytes * static_cast<ByteCount>(end - begin));
+      all += run - std::min<ByteCount>(
+                       run, PlacedBatch::kEncodedBytes * static_cast<ByteCount>(end - begin));
     else
       std::fill(begin, end, nullptr);
   }

@@ -180,9 +180,7 @@ void Store::on_durable(WalSequence sequence) {
   // References wait for a bulk write only while more of them arrive.
   if (wal_->is_idle())
     for (const LogParts* log : slots_)
-      if (log != nullptr &&
-          log->tail.unflushed_bytes() - log->tail.uncommitted_bytes() >= options_.chunk_bytes)
-        flush_committed(log->log);
+      if (log != nullptr && log->tail.fills_chunk(options_.chunk_bytes)) flush_committed(log->log);
   if (checkpointer_->wants_unlink() || checkpointer_->holds_too_many() ||
       checkpointer_->is_start_long() || wal_->files().discarded() > 0)
     checkpointer_->poke();

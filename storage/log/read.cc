@@ -292,8 +292,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
   const Sweep sweep(task);
   const Background background(task);
   // Batches in data files are scrubbed only once a segment refers to them.
-  if (tail_.unflushed_bytes() - tail_.uncommitted_bytes() >= store_.options().chunk_bytes)
-    store_.flush_committed(*this);
+  if (tail_.fills_chunk(store_.options().chunk_bytes)) store_.flush_committed(*this);
   Scrubbed out{.next = std::max(from, first_stored())};
   if (compacted()) TRY(scrub_compacted(task, out, bytes));
   while (out.bytes < bytes) {

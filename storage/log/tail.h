@@ -47,6 +47,10 @@ class LogTail {
   ByteCount uncommitted_bytes() const { return uncommitted_bytes_; }
   ByteCount uncommitted_batch_bytes() const { return uncommitted_batch_bytes_; }
   ByteCount unflushed_bytes() const { return uncommitted_bytes_ + committed_unflushed_bytes_; }
+  /// Whether the committed entries that no segment holds yet would fill a chunk of that size.
+  bool fills_chunk(ByteCount chunk_bytes) const {
+    return committed_unflushed_bytes_ >= chunk_bytes;
+  }
   ByteCount unflushed_batch_bytes() const { return unflushed_batch_bytes_; }
   /// The bytes that a start would write to the write-ahead log for this log.
   ByteCount rewrite_bytes() const;

@@ -14,14 +14,13 @@ namespace {
 // The memory that an entry takes besides its payload.
 constexpr ByteCount kTailOverhead = 192;
 constexpr size_t kPackedAbove = 512;
-constexpr size_t kPackedMax = 4096;
 constexpr size_t kPackedBlockBytes = 32 * kPackedAbove;
 // An earlier payload of the same buffer is looked for among so many items. If it is not found, the
 // buffer is counted again, which errs on the safe side.
 constexpr size_t kItemsSearched = 128;
 
 // A smaller payload has its own memory, so no payload keeps more than 32 times its size alive.
-bool is_packed_size(size_t size) { return size > kPackedAbove && size <= kPackedMax; }
+bool is_packed_size(size_t size) { return size > kPackedAbove && size <= TailCache::kPackedMax; }
 
 // The bytes that are free as soon as a log drops a payload.
 ByteCount own_bytes(size_t size) { return kTailOverhead + (is_packed_size(size) ? 0 : size); }

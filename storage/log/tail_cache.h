@@ -18,6 +18,9 @@ class LogTail;
 /// of arrival, which is also the order of eviction.
 class TailCache {
  public:
+  /// The largest payload that shares a block with those of other logs.
+  static constexpr size_t kPackedMax = 4096;
+
   explicit TailCache(ByteCount limit_bytes) : limit_bytes_(limit_bytes) {}
 
   /// Tails are attached in the order of their slots.

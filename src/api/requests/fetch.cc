@@ -27,6 +27,7 @@
 #include "partition/mirror/mirroring.h"
 #include "partition/tier/cold.h"
 #include "protocol/messages/tier_tags.h"
+#include "storage/log/tail_cache.h"
 
 namespace taffrail::handlers {
 
@@ -306,7 +307,6 @@ bool Fetch::is_enough(Pace& pace) {
 // other partitions. Such batches are copied unless they fill a quarter of their block. The encoder
 // copies the smallest ones anyway.
 void copy_scattered(std::span<Slice> batches) {
-  constexpr size_t kCopiedMax = 4_KiB;
   for (size_t from = 0, to = 0; from < batches.size(); from = to) {
     const void* block = batches[from].buffer_identity();
     size_t bytes = 0;
@@ -314,7 +314,7 @@ void copy_scattered(std::span<Slice> batches) {
       bytes += batches[to].size();
     if (batches[from].pinned_size() <= 4 * bytes) continue;
     for (Slice& batch : batches.subspan(from, to - from))
-      if (batch.size() >= protocol::kSpliceFromBytes && batch.size() <= kCopiedMax)
+      if (batch.size() >= protocol::kSpliceFromBytes && batch.size() <= TailCache::kPackedMax)
         batch = Slice(batch.view());
   }
 }

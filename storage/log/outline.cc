@@ -57,14 +57,14 @@ void LogOutline::forget_entries() {
   ++cuts_;
 }
 
-void LogOutline::reset(EntryId before, Offset offset, Offset start, std::vector<Entry> configs) {
+void LogOutline::reset(EntryId before, Offset offset, Offset start,
+                       const std::vector<Entry>& configs) {
   forget_entries();
   prefix_ = last_ = before;
   prefix_offset_ = next_offset_ = offset;
   start_offset_ = start;
   committed_ = before.index;
-  configs_ = std::move(configs);
-  for (Entry& config : configs_) config.payload = Slice(config.payload.view());
+  for (const Entry& config : configs) add_config(config);
 }
 
 void LogOutline::add_config(const Entry& config) {

@@ -47,7 +47,7 @@ class LogOutline {
   /// Drops the terms and memberships, and invalidates the reads that are waiting.
   void forget_entries();
   /// The log is empty, and begins after `before`, at `offset`.
-  void reset(EntryId before, Offset offset, Offset start, std::vector<Entry> configs);
+  void reset(EntryId before, Offset offset, Offset start, const std::vector<Entry>& configs);
   /// These two add what a hole was hiding.
   void add_config(const Entry& config);
   void add_patch(const Segment& patch);

@@ -106,9 +106,9 @@ WriterPromise History::promise_of(uint64_t id) const {
 }
 
 bool History::is_excused(uint64_t id, const Send& send) const {
-  const auto excuse = excused_.find(id);
-  return excuse != excused_.end() && send.outcome == Outcome::kAcked &&
-         send.offset == excuse->second;
+  const auto loss = losses_.find(id);
+  return loss != losses_.end() && loss->second.is_excused && send.outcome == Outcome::kAcked &&
+         send.offset == loss->second.offset;
 }
 
 size_t History::excused_losses() const {
@@ -125,8 +125,8 @@ bool History::follows_excused_loss(uint64_t id) const {
   for (const auto& [other, send] : sends_)
     if (send.writer == later.writer && send.to == later.to && send.order < later.order &&
         send.outcome == Outcome::kAcked) {
-      const auto lost = once_lost_.find(other);
-      is_lost[send.order] = lost != once_lost_.end() && lost->second == send.offset;
+      const auto lost = losses_.find(other);
+      is_lost[send.order] = lost != losses_.end() && lost->second.offset == send.offset;
     }
   return !is_lost.empty() && is_lost.rbegin()->second;
 }

@@ -72,9 +72,11 @@ class History {
   void polled(Poll poll) { polls_.push_back(std::move(poll)); }
   /// The record was acknowledged from memory at `offset`, and lost in a way that write.caching
   /// permits. This excuses only that acknowledgement: whatever a reader saw must stay.
-  void excuse_loss(uint64_t id, Offset offset) { excused_[id] = once_lost_[id] = offset; }
+  void excuse_loss(uint64_t id, Offset offset) { losses_[id] = {offset}; }
   /// The record was acknowledged again after such a loss.
-  void withdraw_excuse(uint64_t id) { excused_.erase(id); }
+  void withdraw_excuse(uint64_t id) {
+    if (const auto loss = losses_.find(id); loss != losses_.end()) loss->second.is_excused = false;
+  }
   /// The records whose writer got an acknowledgement that is excused.
   size_t excused_losses() const;
   /// The reader's position jumped, so its next poll starts afresh. `lost`: the offset that was
@@ -125,8 +127,11 @@ class History {
   std::map<HistoryKey, Final> finals_;
   std::vector<uint64_t> out_of_order_;
   std::map<HistoryKey, Offset> deleted_;
-  std::map<uint64_t, Offset> excused_;
-  std::map<uint64_t, Offset> once_lost_;  ///< The same, with the excuses that were withdrawn.
+  struct Loss {
+    Offset offset;
+    bool is_excused = true;  ///< False once the excuse is withdrawn.
+  };
+  std::map<uint64_t, Loss> losses_;  ///< By the id of the record.
 };
 
 }  // namespace taffrail

@@ -102,16 +102,6 @@ Result<> parse_trigger(std::string_view text, Trigger& trigger) {
                                           hint_at_name(trigger.note, known)));
 }
 
-bool parse_own_word(std::string_view key, std::string_view value, Fault& fault) {
-  const std::span<const FaultWord> words = syntax_of(fault.kind).words;
-  const auto word = std::ranges::find(words, key, &FaultWord::key);
-  if (word == words.end()) return false;
-  const auto named = std::ranges::find(word->values, value);
-  fault.words[static_cast<size_t>(word - words.begin())] =
-      static_cast<uint8_t>(named - word->values.begin());
-  return named != word->values.end();
-}
-
 Result<> parse_word(std::string_view word, Fault& fault) {
   if (word.starts_with('#')) return fail(Errc::kInvalid, "a comment needs a line of its own");
   const size_t equals = std::min(word.find('='), word.size());
@@ -119,10 +109,16 @@ Result<> parse_word(std::string_view word, Fault& fault) {
   const std::string_view value = word.substr(std::min(equals + 1, word.size()));
   if ((key == "when" || key == "delay") && !fault.when) fault.when.emplace();
   if (key == "when") return parse_trigger(value, *fault.when);
-  for (const FaultWord& own : syntax_of(fault.kind).words)
-    if (own.key == key && std::ranges::count(own.values, value) == 0)
+  const std::span<const FaultWord> words = syntax_of(fault.kind).words;
+  if (const auto own = std::ranges::find(words, key, &FaultWord::key); own != words.end()) {
+    const auto named = std::ranges::find(own->values, value);
+    if (named == own->values.end())
       return fail(Errc::kInvalid,
-                  fmt::format("{}= takes one of {}", key, fmt::join(own.values, ", ")));
+                  fmt::format("{}= takes one of {}", key, fmt::join(own->values, ", ")));
+    fault.words[static_cast<size_t>(own - words.begin())] =
+        static_cast<uint8_t>(named - own->values.begin());
+    return {};
+  }
   if (key == "at" || key == "for" || key == "delay") {
     const std::optional<Duration> time = parse_time(value);
     if (!time)
@@ -136,8 +132,7 @@ Result<> parse_word(std::string_view word, Fault& fault) {
   }
   const bool is_amount = key == "amount" || (key == "salt" && fault.kind == FaultKind::kReseed);
   const bool good = key == "nodes" ? parse_nodes(value, fault.nodes)
-                    : is_amount    ? read_number_into(value, fault.amount)
-                                   : parse_own_word(key, value, fault);
+                                   : is_amount && read_number_into(value, fault.amount);
   if (good && equals < word.size()) return {};
   return fail(Errc::kInvalid,
               fmt::format("{} does not take \"{}\"", fault_kind_name(fault.kind), word));

@@ -5,39 +5,18 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-#include <fstream>
-#include <sstream>
-
 #include "api/table.h"
 #include "cli/man_page.h"
 #include "controller/configs/setting_keys.h"
 #include "monitoring/operations.h"
 #include "protocol/api.h"
 #include "settings/node_settings.h"
-#include "support/tree_paths.h"
+#include "support/generated_table.h"
 
 namespace taffrail::cli {
 namespace {
 
-void expect_table(const std::string& page, const std::string& name, const std::string& table) {
-  const std::string path = tests::source_dir() + "/" + page;
-  std::stringstream read;
-  read << std::ifstream(path).rdbuf();
-  std::string text = read.str();
-  const size_t opening = text.find("<!-- " + name);
-  const size_t begin = text.find('\n', opening) + 1;
-  const size_t end = text.find("<!-- /" + name, begin);
-  ASSERT_TRUE(opening != std::string::npos && end != std::string::npos)
-      << page << " has no place for the table \"" << name << "\"";
-  if (std::getenv("TAFFRAIL_REWRITE_DOCS") != nullptr) {
-    text.replace(begin, end - begin, table);
-    std::ofstream(path) << text;
-    return;
-  }
-  EXPECT_EQ(text.substr(begin, end - begin), table)
-      << page << ": TAFFRAIL_REWRITE_DOCS=1 cli_tests writes it";
-}
+using tests::expect_table;
 
 std::string code(std::string_view text) {
   return text.empty() ? std::string() : fmt::format("`{}`", text);

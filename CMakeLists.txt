@@ -20,8 +20,8 @@ set(TAFFRAIL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them: ad
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(taffrail)
 
-# From below, as docs/internals/architecture.md draws it. A link edge is the only way to earn an include;
-# tests/tidy compares the two.
+# The libraries are listed from below. A source may include only the libraries that its own NEEDS, directly or through others.
+# tests/tidy checks that, and generates "Who may include whom" in docs/internals/architecture.md from these lines.
 taffrail_library(base src/base USES fmt)
 taffrail_library(runtime src/runtime NEEDS base USES fmt boost_context)
 taffrail_library(json src/json NEEDS base USES fmt json)

@@ -1,66 +1,17 @@
-// Goal: what a folder may know of is decided in one table, and nowhere else. Method: the table
-// below is docs/internals/architecture.md's "Who may include whom"; CMakeLists.txt may not link
-// past it, and no file may include past what is linked.
+// Goal: what a folder may know of is decided in CMakeLists.txt, and nowhere else. Method: no file
+// may include past what is linked, and "Who may include whom" in docs/internals/architecture.md is
+// made anew from the links and compared.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
+#include "support/generated_table.h"
 #include "tidy/support/tree.h"
 
 namespace taffrail::tidy {
 namespace {
 
 using Edges = std::map<std::string, std::set<std::string>>;
-
-const Edges& allowed() {
-  static const Edges edges = {
-      {"base", {}},
-      {"runtime", {"base"}},
-      {"json", {"base"}},
-      {"schema", {"json"}},
-      {"regex", {"base"}},
-      {"record", {"base"}},
-      {"protocol", {"record"}},
-      {"protocol_testing", {"protocol"}},
-      {"posix", {"runtime"}},
-      {"crypto", {"runtime"}},
-      {"security", {"crypto", "json"}},
-      {"net", {"crypto"}},
-      {"storage", {"runtime", "record"}},
-      {"consensus", {"base", "runtime", "storage", "net"}},
-      {"queue", {"json", "record", "regex"}},
-      {"partition", {"consensus", "storage", "net", "queue"}},
-      {"controller", {"partition", "protocol", "security"}},
-      {"coordinator", {"partition", "protocol"}},
-      {"group", {"coordinator", "regex"}},
-      {"txn", {"coordinator"}},
-      {"settings", {"group", "txn", "security"}},
-      {"api", {"settings", "controller", "group", "partition", "protocol"}},
-      {"mirror", {"api", "client"}},
-      {"tier", {"mirror", "net_s3"}},
-      {"node", {"tier"}},
-      {"net_s3", {"net_http", "json"}},
-      {"net_http", {"net"}},
-      {"monitoring", {"api", "net_http"}},
-      {"client", {"net", "protocol", "security"}},
-      {"admin", {"registry", "controller", "regex"}},
-      {"registry", {"schema", "client"}},
-      {"query", {"schema", "client"}},
-      {"pipe", {"query"}},
-      {"gateway", {"registry", "query", "admin", "net_http", "regex"}},
-      {"sim_world", {"runtime"}},
-      {"sim_faults", {"sim_world"}},
-      {"sim_explore", {"sim_faults"}},
-      {"sim_viewer", {"sim_explore"}},
-      {"sim", {"sim_explore", "node", "admin", "gateway", "pipe"}},
-      {"sim_outside", {"sim"}},
-      {"cli_outside", {"cli", "cli_sim", "sim_outside"}},
-      {"cli_base", {"runtime"}},
-      {"cli_sim", {"cli_base", "sim_viewer", "posix"}},
-      {"cli", {"cli_base", "node", "monitoring", "gateway", "pipe", "posix"}},
-  };
-  return edges;
-}
 
 std::set<std::string> reached_from(const Edges& edges, const std::string& from) {
   std::set<std::string> reached;
@@ -80,15 +31,14 @@ Edges linked() {
   return edges;
 }
 
-TEST(Includes, EveryLibraryLinksWhatTheTableAllows) {
+TEST(Includes, TheArchitectureListsTheLinks) {
+  std::string table = "| library | folder | may include |\n|---|---|---|\n";
   for (const Library& library : Tree::get().libraries()) {
-    ASSERT_TRUE(allowed().contains(library.name))
-        << library.name
-        << " is new: give it a row in this table and in docs/internals/architecture.md";
-    const std::set<std::string> may = reached_from(allowed(), library.name);
-    for (const std::string& need : library.needs)
-      EXPECT_TRUE(may.contains(need)) << "CMakeLists.txt: " << library.name << " NEEDS " << need;
+    std::string needs;
+    for (const std::string& need : library.needs) needs += (needs.empty() ? "" : ", ") + need;
+    table += "| " + library.name + " | `" + library.folder + "` | " + needs + " |\n";
   }
+  tests::expect_table("docs/internals/architecture.md", "libraries", table);
 }
 
 TEST(Includes, NoFolderNeedsItselfThroughAnother) {

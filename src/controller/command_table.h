@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "controller/commands.h"
+#include "controller/field_lister.h"
 #include "controller/fields.h"
 
 namespace taffrail {
@@ -24,6 +25,7 @@ struct WireRow {
   std::function<bool(const Any&)> holds;
   std::function<void(ByteWriter&, const Any&)> write;
   std::function<Any(ByteReader&)> read;
+  std::function<std::string()> list;  ///< Its fields in words.
 };
 
 struct CommandRow {
@@ -57,7 +59,8 @@ class CommandTable {
  private:
   template <class Any, class One>
   static WireRow<Any> wire(uint8_t kind, uint8_t format, auto fields, auto when) {
-    return {kind, format,
+    return {kind,
+            format,
             [when](const Any& any) {
               const One* one = std::get_if<One>(&any);
               return one != nullptr && when(*one);
@@ -71,7 +74,8 @@ class CommandTable {
               FieldReader walk(in);
               fields(one, walk);
               return one;
-            }};
+            },
+            [fields] { return FieldLister::list<One>(fields); }};
   }
 
   std::vector<CommandRow> commands_;

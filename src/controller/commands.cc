@@ -171,4 +171,10 @@ Result<ControllerReply> decode_reply(ByteView bytes) {
   return reply;
 }
 
+std::vector<ListedFields> list_reply_fields() {
+  return {
+      {"reply", FieldLister::list<ControllerReply>(kReplyFields)},
+      {"quorum", FieldLister::list<decltype(ControllerReply::quorum)::value_type>(kQuorumFields)}};
+}
+
 }  // namespace taffrail

@@ -1,5 +1,6 @@
 #include "controller/trash_messages.h"
 
+#include "controller/field_lister.h"
 #include "controller/fields.h"
 
 namespace taffrail {
@@ -81,6 +82,12 @@ Result<TrashRequest> decode_trash_request(ByteView bytes) {
 
 Result<TrashReply> decode_trash_reply(ByteView bytes) {
   return decode_trash_message<TrashReply>(bytes, kTrashReplyFields);
+}
+
+std::vector<ListedFields> list_trash_fields() {
+  return {{"request", FieldLister::list<TrashRequest>(kTrashRequestFields)},
+          {"reply", FieldLister::list<TrashReply>(kTrashReplyFields)},
+          {"closed log", FieldLister::list<ClosedLog>(kClosedLogFields)}};
 }
 
 }  // namespace taffrail

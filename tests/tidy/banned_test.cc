@@ -146,6 +146,7 @@ constexpr Exception kExceptions[] = {
     {"src/protocol/messages/describe_client_quotas.h", "floating point", "the same"},
     {"src/controller/commands.h", "floating point", "the same, on its way to group 0"},
     {"src/controller/fields.h", "floating point", "the same: its bits"},
+    {"src/controller/field_lister.h", "floating point", "the same: the name of its type"},
     {"src/controller/image/cluster_settings.h", "floating point", "the same, kept"},
     {"src/controller/image/cluster_settings.cc", "floating point", "the same: its bits"},
     {"src/api/access/quotas.cc", "floating point",

@@ -170,4 +170,18 @@ Result<MirrorReply> decode_mirror_reply(ByteView bytes) {
   return decode_mirror_message<MirrorReply>(bytes, kMirrorReplyFields);
 }
 
+std::vector<ListedFields> list_mirror_fields() {
+  return {{"request", FieldLister::list<MirrorRequest>(kMirrorRequestFields)},
+          {"reply", FieldLister::list<MirrorReply>(kMirrorReplyFields)},
+          {"change", FieldLister::list<MirrorChange>(kMirrorChangeFields)},
+          {"mirror", FieldLister::list<MirrorRecord>(kMirrorRecordFields)},
+          {"identity", FieldLister::list<SourceIdentity>(kSourceIdentityFields)},
+          {"topic", FieldLister::list<MirrorTopic>(kMirrorTopicFields)},
+          {"role", FieldLister::list<TopicMirror>(kTopicMirrorFields)},
+          {"report", FieldLister::list<MirrorPartition>(kMirrorPartitionFields)},
+          {"offset", FieldLister::list<MirrorOffset>(kMirrorOffsetFields)},
+          {"remark", FieldLister::list<MirrorRemark>(kMirrorRemarkFields)},
+          {"access", FieldLister::list<MirrorAccess>(kMirrorAccessFields)}};
+}
+
 }  // namespace taffrail

@@ -1,6 +1,7 @@
 #include "sim/kafka/kafka_faults.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 
@@ -54,63 +55,170 @@ constexpr FaultWord kAimWords[] = {
     {"after", kAfterNames}, {"in", kInNames}, {"how", kHowNames}, {"then", kThenNames}};
 constexpr FaultWord kPlanWords[] = {{"plan", kPlanNames}};
 
-constexpr FaultSyntax kKafkaFaults[] = {
-    {KafkaFault::kMove, "move", 1},
-    {KafkaFault::kElect, "elect", 0},
-    {KafkaFault::kRetire, "retire", 1},
-    {KafkaFault::kPauseLeader, "pause_leader", 0},
-    {KafkaFault::kStallLeader, "stall_leader", 0},
-    {KafkaFault::kHarm, "harm", 0, kAimWords},
-    {KafkaFault::kAmbush, "ambush", 0, kPlanWords},
-    {KafkaFault::kRuin, "ruin", 1, kRuinWords},
-    {KafkaFault::kDepose, "depose", 0, kCutWords},
-    {KafkaFault::kCutController, "cut_controller", 0, kCutWords},
-    {KafkaFault::kLoseAnswers, "lose_answers", 1},
-    {KafkaFault::kGarble, "garble", 1},
-    {KafkaFault::kStop, "stop", 1},
-    {KafkaFault::kUnmount, "unmount", 0},
-    {KafkaFault::kRestore, "restore", 1},
-    {KafkaFault::kCopy, "copy", 1},
-    {KafkaFault::kReaddress, "readdress", 1},
-    {KafkaFault::kLend, "lend", 0},
-    {KafkaFault::kUpgrade, "upgrade", 1},
-    {KafkaFault::kRetain, "retain", 0},
-    {KafkaFault::kCompact, "compact", 0},
-    {KafkaFault::kRecreate, "recreate", 1},
-    {KafkaFault::kOutsize, "outsize", 0},
-    {KafkaFault::kOrphan, "orphan", 0},
-    {KafkaFault::kWiden, "widen", 0},
-    {KafkaFault::kSwell, "swell", 0},
-    {KafkaFault::kBloat, "bloat", 0},
-    {KafkaFault::kFlood, "flood", 1},
-    {KafkaFault::kBigBatch, "big_batch", 1},
-    {KafkaFault::kInspect, "inspect", 1},
-    {KafkaFault::kConfuse, "confuse", 1},
-    {KafkaFault::kForeign, "foreign", 1},
-    {KafkaFault::kStoreRetention, "store_retention", 0},
-    {KafkaFault::kUpgradeOne, "upgrade_one", 1},
-    {KafkaFault::kFileRetention, "file_retention", 0},
-    {KafkaFault::kFileCompact, "file_compact", 0},
-    {KafkaFault::kAppendCompact, "append_compact", 0},
-    {KafkaFault::kExpireCertificate, "expire_certificate", 1},
-    {KafkaFault::kRotateSecret, "rotate_secret", 0},
-    {KafkaFault::kIntrude, "intrude", 1},
-    {KafkaFault::kImpostor, "impostor", 1},
-    {KafkaFault::kStallLogins, "stall_logins", 1},
-    {KafkaFault::kBreakLane, "break_lane", 2, kLaneWords},
-    {KafkaFault::kStaleLeader, "stale_leader", 0},
-    {KafkaFault::kStopBalancer, "stop_balancer", 0},
-    {KafkaFault::kThrottle, "throttle", 0},
-    {KafkaFault::kCrowdDisk, "crowd_disk", 1},
-    {KafkaFault::kAdminister, "administer", 0, kErrandWords},
-    {KafkaFault::kStutter, "stutter", 0},
-    {KafkaFault::kMirror, "mirror", 0, kMirrorWords},
-    {KafkaFault::kCutSites, "cut_sites", 0},
-    {KafkaFault::kLoseSite, "lose_site", 0},
-    {KafkaFault::kTier, "tier", 0, kTierWords},
-    {KafkaFault::kBucket, "bucket", 0, kBucketWords},
+constexpr KafkaFaultRow kKafkaFaults[] = {
+    {{KafkaFault::kMove, "move", 1}},
+    {{KafkaFault::kElect, "elect", 0}},
+    {{KafkaFault::kRetire, "retire", 1}},
+    {{KafkaFault::kPauseLeader, "pause_leader", 0},
+     "the current leader of a partition is suspended for `for`",
+     "the partition; -1: a group coordinator; -4: `_schemas`; -5: `jobs-0`"},
+    {{KafkaFault::kStallLeader, "stall_leader", 0},
+     "the leader's syncs hang for `for`, and it is cut off from other brokers for the first two "
+     "thirds of that time",
+     "as for `pause_leader`"},
+    {{KafkaFault::kHarm, "harm", 0, kAimWords},
+     "a replica loses power, is damaged, and starts again after `for`; see below",
+     "partition"},
+    {{KafkaFault::kAmbush, "ambush", 0, kPlanWords},
+     "a Raft group is brought step by step into the state that `plan=` names, and is then damaged; "
+     "see below",
+     "partition"},
+    {{KafkaFault::kRuin, "ruin", 1, kRuinWords},
+     "`nodes` lose power for `for`, and their replicas are damaged even if no other is left; `in=` "
+     "is `wal`, `segment`, `snapshot`, or `disk` for a new disk",
+     "partition"},
+    {{KafkaFault::kDepose, "depose", 0, kCutWords},
+     "the leader is cut off until a new leader has committed; then its old messages reach a "
+     "follower",
+     "partition"},
+    {{KafkaFault::kCutController, "cut_controller", 0, kCutWords},
+     "the leader of group 0 and one broker that leads a partition do not reach each other"},
+    {{KafkaFault::kLoseAnswers, "lose_answers", 1},
+     "messages from the leader of group 0 to the node are lost"},
+    {{KafkaFault::kGarble, "garble", 1},
+     "bits flip in what other brokers send to the node",
+     "0: within records; 1: anywhere, mostly two that lie close together, unless either broker "
+     "plays a release without checksums"},
+    {{KafkaFault::kStop, "stop", 1}},
+    {{KafkaFault::kUnmount, "unmount", 0},
+     "until `for` is over, every broker starts without its first data directory; needs "
+     "`directories 2` or more"},
+    {{KafkaFault::kRestore, "restore", 1},
+     "the broker is killed, and starts from copies of its files that share no hard links; the "
+     "operator names no node, and then all brokers are restored into a new generation"},
+    {{KafkaFault::kCopy, "copy", 1},
+     "a copy of the node runs at another address for at most `for`, while the original keeps "
+     "running"},
+    {{KafkaFault::kReaddress, "readdress", 1},
+     "the broker is killed, and starts after `for` at a new internal address, with the current "
+     "addresses of the seed brokers",
+     "1: all brokers do so, as they also do if the node is the only seed"},
+    {{KafkaFault::kLend, "lend", 0},
+     "the leader hands the partition over to another replica, and gets it back after `for`",
+     "partition"},
+    {{KafkaFault::kUpgrade, "upgrade", 1},
+     "the broker is killed, and starts after `for` without a limit on its level of formats"},
+    {{KafkaFault::kRetain, "retain", 0},
+     "an administrator gives `fleeting` the policy `delete` and a retention",
+     "ms; -1: for ever"},
+    {{KafkaFault::kCompact, "compact", 0},
+     "an administrator gives `fleeting` the policy `compact`"},
+    {{KafkaFault::kRecreate, "recreate", 1},
+     "one DeleteTopics for `again` is sent to the node; its timeout is 8 s, or `for` if that is "
+     "shorter; the topic is created again through the other nodes"},
+    {{KafkaFault::kOutsize, "outsize", 0},
+     "a key in a batch of over 32 MiB is deleted, and compacted under a low and then a high "
+     "`max.message.bytes`; the value must not outlive its tombstone (I-S17)"},
+    {{KafkaFault::kOrphan, "orphan", 0},
+     "a producer leaves a transaction open, and asks to delete `__transaction_state`, which must "
+     "be refused; the topic is then deleted as a broker of version 0.5 would do it; readers have "
+     "to get past that transaction within 150 s of the heal"},
+    {{KafkaFault::kWiden, "widen", 0},
+     "`__consumer_offsets` gets more partitions",
+     "how many in all"},
+    {{KafkaFault::kSwell, "swell", 0},
+     "data is added to the metadata and to each of three partitions",
+     "KiB"},
+    {{KafkaFault::kBloat, "bloat", 0}, "the metadata alone grows", "KiB"},
+    {{KafkaFault::kFlood, "flood", 1},
+     "the node leads a new topic, and each of its six partitions is filled",
+     "KiB"},
+    {{KafkaFault::kBigBatch, "big_batch", 1},
+     "the node leads a new topic, which gets one batch; no leader may change because of it (I-K1)",
+     "KiB"},
+    {{KafkaFault::kInspect, "inspect", 1},
+     "an operator runs the checks of `cluster health`, and of `cluster safe-to-restart` for the "
+     "node (`src/admin`)"},
+    {{KafkaFault::kConfuse, "confuse", 1},
+     "the node's coordinator of groups meets a record that it does not understand"},
+    {{KafkaFault::kForeign, "foreign", 1}, "a broker of another cluster dials the node for `for`"},
+    {{KafkaFault::kStoreRetention, "store_retention", 0},
+     "`log.retention.ms` is set for all brokers; the topic `inheritor` has no retention and no "
+     "policy of its own",
+     "ms"},
+    {{KafkaFault::kUpgradeOne, "upgrade_one", 1},
+     "the policy `compact` is set for all brokers; only this node is upgraded, with that policy in "
+     "its static configuration, and it is then asked to remove the policy that is stored for all "
+     "brokers"},
+    {{KafkaFault::kFileRetention, "file_retention", 0},
+     "all brokers restart with a static configuration that holds only that retention; until the "
+     "first such fault or `file_compact`, the brokers behave like a release before 0.3",
+     "ms"},
+    {{KafkaFault::kFileCompact, "file_compact", 0},
+     "as `file_retention`, but the configuration holds only the policy `compact`"},
+    {{KafkaFault::kAppendCompact, "append_compact", 0},
+     "`compact` is appended to the cleanup policy of `inheritor`"},
+    {{KafkaFault::kExpireCertificate, "expire_certificate", 1},
+     "the broker's certificate expires, and is replaced after `for`"},
+    {{KafkaFault::kRotateSecret, "rotate_secret", 0},
+     "the secret of all brokers is replaced in three steps within `for`, while a former node keeps "
+     "a connection with the old secret"},
+    {{KafkaFault::kIntrude, "intrude", 1},
+     "until `for` is over, a party dials the broker's internal port without TLS, or with a wrong "
+     "secret"},
+    {{KafkaFault::kImpostor, "impostor", 1},
+     "until `for` is over, new connections to the broker arrive at a server with a self-signed "
+     "certificate for the broker's name"},
+    {{KafkaFault::kStallLogins, "stall_logins", 1},
+     "until `for` is over, connections to the broker send a few bytes, and stall before their "
+     "login",
+     "how many for each shard"},
+    {{KafkaFault::kBreakLane, "break_lane", 2, kLaneWords},
+     "a lane from the first node to the second fails as `how=` says: it is `reset`; it is reset, "
+     "and the second node will `refuse` it for `for`; its bytes `stall` for `for`; or it becomes a "
+     "`black_hole`",
+     "1: the link instead of a lane"},
+    {{KafkaFault::kStaleLeader, "stale_leader", 0},
+     "a follower gets no metadata for `for`, and is made the leader once the configs of "
+     "`queue-steady` have changed in the partition",
+     "partition"},
+    {{KafkaFault::kStopBalancer, "stop_balancer", 0},
+     "an operator stops the balancer, and starts it again after `for`"},
+    {{KafkaFault::kThrottle, "throttle", 0},
+     "both throttle rates of all brokers are set for `for`",
+     "KiB a second"},
+    {{KafkaFault::kCrowdDisk, "crowd_disk", 1},
+     "until `for` is over, other files fill the broker's disks nearly to the balancer's limit",
+     "KiB that are left below the limit"},
+    {{KafkaFault::kAdminister, "administer", 0, kErrandWords},
+     "[the operator](#the-operator) runs the errand that `what=` names, by default `configs`, "
+     "within `for`",
+     "requests, in the first five errands"},
+    {{KafkaFault::kStutter, "stutter", 0},
+     "until `for` is over, the fibers of a quarter of all names are held again and again, on all "
+     "brokers",
+     "the longest hold in ms"},
+    {{KafkaFault::kMirror, "mirror", 0, kMirrorWords},
+     "an operator of [two sites](#procedures) takes the step that `what=` names",
+     "depends on the step"},
+    {{KafkaFault::kCutSites, "cut_sites", 0},
+     "the two clusters do not reach each other for `for`; clients reach both"},
+    {{KafkaFault::kLoseSite, "lose_site", 0},
+     "all brokers of one cluster lose power for `for`",
+     "0: east; 1: west"},
+    {{KafkaFault::kTier, "tier", 0, kTierWords},
+     "an operator of [two sites](#procedures) takes the step that `what=` names",
+     "depends on the step"},
+    {{KafkaFault::kBucket, "bucket", 0, kBucketWords},
+     "the object store fails for `for`, as `how=` says: `away`, `slow`, `throttle`, `errors`, "
+     "`lost_replies`, `late` or `garble`"},
 };
-const FaultTable kKafkaFaultTable(kKafkaFaults);
+constexpr auto kKafkaFaultSyntax = [] {
+  std::array<FaultSyntax, std::size(kKafkaFaults)> all{};
+  std::ranges::transform(kKafkaFaults, all.begin(), &KafkaFaultRow::syntax);
+  return all;
+}();
+const FaultTable kKafkaFaultTable(kKafkaFaultSyntax);
 
 // Within what a round trip takes, or a change of leaders.
 Duration soon_after(Stream& s) {
@@ -141,6 +249,8 @@ void add_retirement(const Profile& profile, Tape& tape, std::vector<Fault>& faul
 }
 
 }  // namespace
+
+std::span<const KafkaFaultRow> kafka_fault_rows() { return kKafkaFaults; }
 
 Aim aim_of(const Fault& harm) {
   return {Aim::After{harm.words[0]}, Aim::In{harm.words[1]}, Aim::How{harm.words[2]},

@@ -2,13 +2,15 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <string_view>
 #include <vector>
 
 #include "sim/faults/faults.h"
 
 namespace taffrail::sim {
 
-/// Each kind has a row in the table of kafka_faults.cc.
+/// Each kind has a row in the table of kafka_faults.cc, which says what it does.
 struct KafkaFault {
   // Operator actions that run among the faults.
   /// Partition `amount` of the workload's topic moves to nodes.
@@ -20,136 +22,82 @@ struct KafkaFault {
   static constexpr FaultKind kRetire = model_fault(2);
 
   // These strike the broker that then leads partition `amount`; -1: a coordinator of groups.
-  /// It stands still for `duration`.
   static constexpr FaultKind kPauseLeader = model_fault(3);
-  /// Its syncs are stuck for `duration`. It is cut off for the first two thirds.
   static constexpr FaultKind kStallLeader = model_fault(4);
 
   // These look at the cluster when they strike (sim/kafka/aimed). Partition -2 is group 0.
-  /// A replica of partition `amount` is damaged as its Aim says, and starts again after `duration`.
-  /// It waits until the promise covers a victim, which is among `nodes` if those are given.
   static constexpr FaultKind kHarm = model_fault(5);
-  /// Leads partition `amount` step by step into the state that its Plan names, and harms it there.
   static constexpr FaultKind kAmbush = model_fault(6);
-  /// The leader of partition `amount` is cut off until another leads, and then reaches a follower.
   static constexpr FaultKind kDepose = model_fault(7);
-  /// The leader of group 0 and one other broker do not reach each other.
   static constexpr FaultKind kCutController = model_fault(8);
-  /// What the leader of group 0 sends to nodes[0] is lost.
   static constexpr FaultKind kLoseAnswers = model_fault(9);
-  /// Bytes from other brokers change on their way to nodes[0]: within records, or, with amount 1,
-  /// anywhere.
   static constexpr FaultKind kGarble = model_fault(10);
   /// nodes[0] stops cleanly; again after `duration`.
   static constexpr FaultKind kStop = model_fault(11);
-  /// Every broker starts without its first data directory, until `duration` is over.
   static constexpr FaultKind kUnmount = model_fault(12);
-  /// nodes[0] is killed, and starts from copies of its files that share no hard links.
-  /// The operator names no node, and then all brokers are restored into a new generation.
   static constexpr FaultKind kRestore = model_fault(13);
-  /// A copy of nodes[0] starts beside it, and stays for `duration` at most.
   static constexpr FaultKind kCopy = model_fault(14);
-  /// nodes[0] is killed, and starts after `duration` at a new internal address, with the seeds as
-  /// they are then. All brokers do so with amount 1, or if nodes[0] is the only seed.
   static constexpr FaultKind kReaddress = model_fault(15);
-  /// The leader of partition `amount` hands it over, and gets it back after `duration`.
   static constexpr FaultKind kLend = model_fault(16);
-  /// nodes[0] is killed, and starts after `duration` without its limit on the level of formats.
   static constexpr FaultKind kUpgrade = model_fault(17);
-  /// The replicas of partition `amount` on `nodes` are damaged as its RuinIn says, even if they are
-  /// all that there are. Their brokers start again after `duration`.
   static constexpr FaultKind kRuin = model_fault(70);
 
   // An administrator's requests, for the clients that the scenario has.
-  /// The fleeting topic keeps its records for `amount` ms; -1: for ever.
   static constexpr FaultKind kRetain = model_fault(18);
-  /// It is compacted, and retention deletes nothing.
   static constexpr FaultKind kCompact = model_fault(19);
-  /// The recreated topic is deleted through nodes[0], and created through the others.
   static constexpr FaultKind kRecreate = model_fault(20);
-  /// A key in a batch of over 32 MiB is deleted, and max.message.bytes changes.
   static constexpr FaultKind kOutsize = model_fault(21);
-  /// A transaction is left open, and the topic of the transactions is deleted.
   static constexpr FaultKind kOrphan = model_fault(22);
-  /// The topic of the groups' offsets gets `amount` partitions.
   static constexpr FaultKind kWiden = model_fault(23);
-  /// The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
   static constexpr FaultKind kSwell = model_fault(24);
-  /// The metadata alone grows by `amount` KiB.
   static constexpr FaultKind kBloat = model_fault(25);
-  /// A new topic is led by nodes[0], and each of its partitions gets `amount` KiB.
   static constexpr FaultKind kFlood = model_fault(26);
-  /// A new topic is led by nodes[0], and gets one batch of `amount` KiB.
   static constexpr FaultKind kBigBatch = model_fault(27);
-  /// An operator asks for the cluster's health, and whether nodes[0] may restart.
   static constexpr FaultKind kInspect = model_fault(28);
-  /// A coordinator of groups on nodes[0] meets a record that it does not understand.
   static constexpr FaultKind kConfuse = model_fault(29);
-  /// A broker of another cluster dials nodes[0] for `duration`.
   static constexpr FaultKind kForeign = model_fault(30);
 
   // The configs that a topic inherits. Until a file is edited, the brokers act as an old release.
-  /// A retention of `amount` ms is set for all brokers.
   static constexpr FaultKind kStoreRetention = model_fault(31);
-  /// The policy "compact" is set for all brokers. nodes[0] alone is upgraded, with that policy in
-  /// its file, and is asked to remove the stored one.
   static constexpr FaultKind kUpgradeOne = model_fault(32);
-  /// All brokers restart with a file that sets a retention of `amount` ms.
   static constexpr FaultKind kFileRetention = model_fault(33);
-  /// All brokers restart with a file that sets the cleanup policy "compact".
   static constexpr FaultKind kFileCompact = model_fault(34);
-  /// "compact" is appended to the cleanup policy of the topic that inherits.
   static constexpr FaultKind kAppendCompact = model_fault(35);
 
   // These need the setting balance (sim/kafka/drills/balancing.h).
-  /// An operator stops the balancer, and starts it again after `duration`.
   static constexpr FaultKind kStopBalancer = model_fault(50);
-  /// The throttle rates of all brokers are `amount` KiB a second for `duration`.
   static constexpr FaultKind kThrottle = model_fault(51);
-  /// Other files leave `amount` KiB below the balancer's limit on the disks of nodes[0], for
-  /// `duration`.
   static constexpr FaultKind kCrowdDisk = model_fault(52);
 
   // These need the settings security.* (sim/kafka/access/security_faults.h).
-  /// The certificate of nodes[0] expires, and is replaced after `duration`.
   static constexpr FaultKind kExpireCertificate = model_fault(36);
-  /// The secret of all brokers is replaced in three steps, within `duration`.
   static constexpr FaultKind kRotateSecret = model_fault(37);
-  /// A party without the secret dials the internal port of nodes[0] for `duration`.
   static constexpr FaultKind kIntrude = model_fault(38);
-  /// For `duration`, new connections to nodes[0] arrive at a server with a certificate of its own.
   static constexpr FaultKind kImpostor = model_fault(39);
-  /// `amount` connections for each shard of nodes[0] stall before their login for `duration`.
   static constexpr FaultKind kStallLogins = model_fault(40);
 
-  /// The connections that one shard of a broker has dialled to another broker fail for `duration`,
-  /// as its word `how` says. That is a lane, or with amount 1 the link of shard 0.
   static constexpr FaultKind kBreakLane = model_fault(41);
-
-  /// A follower of partition `amount` gets no metadata for `duration`. It is made the leader once
-  /// the configs of the queue of kSteadyGroup have changed there.
   static constexpr FaultKind kStaleLeader = model_fault(42);
-
-  /// The operator (sim/kafka/operator) runs an Errand, with `amount` requests within `duration`.
   static constexpr FaultKind kAdminister = model_fault(43);
-  /// For `duration`, the fibers of some names are held again and again on all brokers, each time
-  /// for up to `amount` ms.
   static constexpr FaultKind kStutter = model_fault(44);
 
   // These need a second cluster (sim/kafka/mirror).
-  /// The operator of the mirrors does what the fault's first word names.
   static constexpr FaultKind kMirror = model_fault(71);
-  /// The two clusters do not reach each other for `duration`.
   static constexpr FaultKind kCutSites = model_fault(72);
-  /// All brokers of cluster `amount` are down for `duration`.
   static constexpr FaultKind kLoseSite = model_fault(73);
 
   // These need an object store (sim/kafka/tier).
-  /// The operator of the bucket does what the fault's first word names.
   static constexpr FaultKind kTier = model_fault(74);
-  /// For `duration`, the store fails in the way that the first word names.
   static constexpr FaultKind kBucket = model_fault(75);
 };
+
+/// The table of scripted faults in docs/internals/simulator.md is generated from these rows.
+struct KafkaFaultRow {
+  FaultSyntax syntax;
+  std::string_view effect = {};  ///< It is empty if docs/reference/scenarios.md describes the kind.
+  std::string_view amount = {};  ///< The meaning of `amount=`, if it has one.
+};
+std::span<const KafkaFaultRow> kafka_fault_rows();
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
 inline bool is_aimed(FaultKind kind) {

@@ -34,7 +34,14 @@ struct RunSetting {
   /// null, the value is drawn as in format 1, or has its default if format 1 did not know it.
   int64_t (*draw)(Stream&, const Scenario&) = nullptr;
   std::span<const std::string_view> words = {};
+  /// Its sentences in docs/internals/simulator.md. It is empty if the name says enough.
+  std::string_view meaning = {};
 
+  constexpr RunSetting means(std::string_view sentences) const {
+    RunSetting row = *this;
+    row.meaning = sentences;
+    return row;
+  }
   bool applies_to(const Scenario& scenario) const { return !applies || applies(scenario); }
   /// Errors: kInvalid, with the values that are possible.
   Result<int64_t> parse(std::string_view text) const;

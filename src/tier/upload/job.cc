@@ -1,4 +1,4 @@
-// When a partition uploads, begins a generation, or drops local records.
+// The facts by which step.h decides, and the steps that do not write objects.
 #include "tier/upload/job.h"
 
 #include <fmt/core.h>
@@ -74,18 +74,6 @@ bool UploadJob::is_damaged(const Partition& partition) const {
   return !damage_.empty() || context_.shard.cold().has_damage(partition);
 }
 
-bool UploadJob::has_recorded_damage() const {
-  return !damage_item(broker_.controller().image(), key_).is_mended();
-}
-
-// A reader has found damage that check() cannot see, and the local log may still have the records.
-bool UploadJob::needs_repair(const Partition& partition) const {
-  if (!context_.shard.cold().has_damage(partition)) return false;
-  const DamageItem item = damage_item(broker_.controller().image(), key_);
-  return !item.is_mended() && item.start != repaired_at_ && may_upload(partition) &&
-         partition.tiering().has_cold_records() && item.start >= partition.tiering().local_start();
-}
-
 // Whether a lost history may be removing objects that the table or the present cut needs.
 bool UploadJob::is_passed(const Partition& partition) const {
   if (!furthest_) return false;
@@ -100,18 +88,13 @@ bool UploadJob::may_lose_objects(const Partition& partition) const {
 
 bool UploadJob::doubts_cold_records() const { return cut_start_ < doubted_end_; }
 
-// Damage keeps backups partial and records local by itself, and may make the renewal impossible.
-bool UploadJob::needs_renewal(const Partition& partition) const {
-  return !is_renewed_ && is_passed(partition) && damage_.empty() && may_upload(partition);
-}
-
 bool UploadJob::is_provisional(const Partition& partition) const {
   const bool may_be_passed = furthest_ ? !is_renewed_ && is_passed(partition)
                                        : !is_renewed_ || checked_in_ != context_.archive;
   if (may_be_passed && damage_.empty() && runtime_.now() < late_until()) return true;
-  return may_upload(partition) &&
-         (checked_in_ != context_.archive || needs_renewal(partition) ||
-          (is_damaged(partition) && !partition.tiering().has_cold_records()));
+  const UploadFacts facts = facts_of(partition);
+  return facts.may_upload && (!facts.is_checked || facts.needs_renewal() ||
+                              (facts.is_damaged() && !facts.has_cold_records));
 }
 
 bool UploadJob::needs_generation(const Partition& partition) const {
@@ -142,9 +125,9 @@ bool UploadJob::needs_object(const Partition& partition, Offset from, int64_t wa
          (from < cut_ && cut_ <= view.last_stable) || from < partition.tiering().awaited_end();
 }
 
-bool UploadJob::needs_upload(const Partition& partition) const {
+bool UploadJob::has_waiting_records(const Partition& partition) const {
   const ReadView view = partition.view();
-  if (view.log_start >= view.last_stable || !may_upload(partition)) return false;
+  if (view.log_start >= view.last_stable) return false;
   const auto table = partition.tiering().applied();
   const Offset from = first_to_upload(partition);
   // Without the pause, records that arrive expired would get an object for each round trip.
@@ -153,12 +136,6 @@ bool UploadJob::needs_upload(const Partition& partition) const {
     return true;
   return needs_object(partition, from, partition.tiering().waiting_bytes) ||
          (table && table->uploaded_end() > view.log_start && needs_generation(partition));
-}
-
-bool UploadJob::needs_retirement(const Partition& partition) const {
-  const auto table = partition.tiering().applied();
-  return table && !table->rows.empty() && !partition.tiering().has_cold_records() &&
-         !belongs_in_bucket();
 }
 
 // Only one drop serves a move, because each may make the new replica begin again.
@@ -174,20 +151,40 @@ Offset UploadJob::wanted_local_start(const Partition& partition, WallTime time) 
   return std::max(moved_end_, partition.tiering().expired_locally(time));
 }
 
-bool UploadJob::needs_drop(const Partition& partition) const {
-  return partition.config().is_tiered && runtime_.now() >= drops_from_ && may_upload(partition) &&
-         !is_damaged(partition) &&
-         partition.tiering().droppable(wanted_local_start(partition, runtime_.wall_now())) &&
-         !has_recorded_damage();
+UploadFacts UploadJob::facts_of(const Partition& partition) const {
+  const Tiering& tiering = partition.tiering();
+  const auto table = tiering.applied();
+  const Instant now = runtime_.now();
+  UploadFacts facts{.belongs_in_bucket = belongs_in_bucket(),
+                    .may_upload = may_upload(partition),
+                    .is_tiered = partition.config().is_tiered,
+                    .has_objects = table && !table->rows.empty(),
+                    .has_cold_records = tiering.has_cold_records(),
+                    .is_unsure = tiering.is_unsure(),
+                    .is_checked = checked_in_ == context_.archive,
+                    .may_check = table && partition.log_start_is_current() &&
+                                 now >= std::max(checks_from_, rests_until_),
+                    .may_lose_objects = may_lose_objects(partition),
+                    .knows_reach = furthest_.has_value(),
+                    .is_passed = is_passed(partition),
+                    .is_renewed = is_renewed_,
+                    .has_failed_check = !damage_.empty(),
+                    .has_failed_read = context_.shard.cold().has_damage(partition)};
+  // The remaining facts cost more, and each decides something only under its condition.
+  if (facts.is_tiered || facts.has_failed_read) {
+    const DamageItem item = damage_item(broker_.controller().image(), key_);
+    facts.has_recorded_damage = !item.is_mended();
+    facts.can_repair =
+        !item.is_mended() && item.start != repaired_at_ && item.start >= tiering.local_start();
+  }
+  if (!facts.may_upload) return facts;
+  facts.has_expired_records = facts.is_tiered && now >= drops_from_ &&
+                              tiering.droppable(wanted_local_start(partition, runtime_.wall_now()));
+  facts.has_waiting_records = has_waiting_records(partition);
+  return facts;
 }
 
-bool UploadJob::needs_check(const Partition& partition) const {
-  return (checked_in_ != context_.archive || !damage_.empty() || may_lose_objects(partition)) &&
-         runtime_.now() >= std::max(checks_from_, rests_until_) &&
-         partition.log_start_is_current() && partition.tiering().applied();
-}
-
-bool UploadJob::is_due(Partition& partition) {
+bool UploadJob::is_due(Partition& partition, bool may_only_check) {
   Tiering& tiering = partition.tiering();
   if (!partition.log_start_is_current()) return false;
   if (context_.drops_for_moves) notice_move(partition);
@@ -199,16 +196,16 @@ bool UploadJob::is_due(Partition& partition) {
   const auto object_bytes = static_cast<int64_t>(broker_.config().tier.object_bytes);
   tiering.wake_bytes = std::max(object_bytes, tiering.waiting_bytes + object_bytes / 8);
 
-  const bool uploads = tiering.is_unsure() || needs_renewal(partition) || needs_upload(partition);
-  const bool is_held_up = may_upload(partition) && from == partition.view().last_stable &&
-                          from < high && tiering.waiting_bytes >= object_bytes;
-  if (!uploads && !is_held_up && !(from < std::min(cut_, high) && may_upload(partition)))
+  const UploadFacts facts = facts_of(partition);
+  const bool uploads = facts.is_unsure || facts.needs_renewal() || facts.needs_upload();
+  const bool is_held_up = facts.may_upload && from == partition.view().last_stable && from < high &&
+                          tiering.waiting_bytes >= object_bytes;
+  if (!uploads && !is_held_up && !(from < std::min(cut_, high) && facts.may_upload))
     behind_since_.reset();
   else if (!behind_since_)
     behind_since_ = runtime_.now();
   return !context_.archive.empty() && runtime_.now() >= rests_until_ &&
-         (uploads || needs_retirement(partition) || needs_drop(partition) ||
-          needs_repair(partition));
+         next_step(facts) != UploadStep::kNone && (may_only_check || !only_checks(facts));
 }
 
 bool UploadJob::is_behind() const {
@@ -225,7 +222,7 @@ std::string UploadJob::trouble(const Partition& partition) const {
   if (!behind_since_) return {};
   if (context_.archive.empty()) return "the cluster has not yet written its marker to the bucket";
   if (!failure_.empty()) return failure_;
-  if (partition.producer_table().oldest_open() && !needs_upload(partition))
+  if (partition.producer_table().oldest_open() && !has_waiting_records(partition))
     return fmt::format("a transaction is open from offset {}", view.last_stable.value);
   return is_behind() ? "the bucket has not yet taken all the records that are due" : "";
 }
@@ -245,36 +242,62 @@ void UploadJob::run(Task& task) {
 }
 
 Result<> UploadJob::work(Task& task) {
-  if (TRY(led())->tiering().is_unsure()) TRY(trim(task));
-  if (needs_retirement(*TRY(led()))) return retire(task);
-  if (!furthest_ && needs_check(*TRY(led()))) TRY(learn_reach(task));
-  if (needs_renewal(*TRY(led()))) TRY(renew(task));
-  if (needs_check(*TRY(led()))) {
-    TRY(check(task));
-    // Local records need not wait for a lost object. That fails if it also holds cold ones.
-    const Partition* partition = TRY(led());
-    if (may_upload(*partition) && partition->tiering().has_cold_records() &&
-        damaged_at_ >= partition->tiering().local_start() && trim(task))
-      return check(task);
-  }
-  if (needs_repair(*TRY(led()))) {
-    const Offset at = damage_item(broker_.controller().image(), key_).start;
-    const Result<> trimmed = trim(task);
-    if (trimmed || means_damage(trimmed.error())) repaired_at_ = at;
-    return trimmed;
-  }
-  // A drop frees space, and must not depend on further uploads, nor they on a clearance.
-  const Result<> dropped = needs_drop(*TRY(led())) ? drop(task) : Result<>();
-  if (!dropped)
+  Result<> done;
+  for (UploadStep step = UploadStep::kNone;;) {
+    step = next_step(facts_of(*TRY(led())), step);
+    if (step == UploadStep::kNone) return done;
+    done = take(task, step);
+    if (done) continue;
+    // A drop frees space, and must not depend on further uploads, nor they on a clearance.
+    if (step != UploadStep::kDrop) return done;
     runtime_.note(kNoteKeepsLocal, [&](Note& note) {
       note.says("keeps the uploaded records of {} on its disk: {}", key_.text(),
-                dropped.error().text())
+                done.error().text())
           .about(subject::log(key_.text()));
     });
-  if (!needs_upload(*TRY(led()))) return dropped;
-  TRY(upload(task));
-  uploads_expired_from_ = runtime_.now() + context_.pause() / 2;
+  }
+}
+
+Result<> UploadJob::take(Task& task, UploadStep step) {
+  switch (step) {
+    case UploadStep::kNone:
+      break;
+    case UploadStep::kTrim:
+      return trim(task);
+    case UploadStep::kRetire:
+      return retire(task);
+    case UploadStep::kLearnReach:
+      return learn_reach(task);
+    case UploadStep::kRenew:
+      return renew(task);
+    case UploadStep::kCheck:
+      return check_and_trim(task);
+    case UploadStep::kRepair:
+      return repair(task);
+    case UploadStep::kDrop:
+      return drop(task);
+    case UploadStep::kUpload:
+      TRY(upload(task));
+      uploads_expired_from_ = runtime_.now() + context_.pause() / 2;
+  }
   return {};
+}
+
+// Local records need not wait for a lost object. The trim fails if that also holds cold ones.
+Result<> UploadJob::check_and_trim(Task& task) {
+  TRY(check(task));
+  const Partition* partition = TRY(led());
+  if (may_upload(*partition) && partition->tiering().has_cold_records() &&
+      damaged_at_ >= partition->tiering().local_start() && trim(task))
+    return check(task);
+  return {};
+}
+
+Result<> UploadJob::repair(Task& task) {
+  const Offset at = damage_item(broker_.controller().image(), key_).start;
+  const Result<> trimmed = trim(task);
+  if (trimmed || means_damage(trimmed.error())) repaired_at_ = at;
+  return trimmed;
 }
 
 Result<> UploadJob::learn_reach(Task& task) {
@@ -299,7 +322,7 @@ Result<> UploadJob::renew(Task& task) {
     checked_in_.clear();
   }
   if (trimmed || !means_damage(trimmed.error())) return trimmed;
-  checks_from_ = runtime_.now() + context_.pause() * 10;
+  postpone_checks();
   note_damage(task, TRY(led())->tiering().local_start() - 1, trimmed.error());
   return {};
 }
@@ -314,9 +337,8 @@ Result<> UploadJob::drop(Task& task) {
   TRY(context_.shard.buckets().own(task, runtime_.now(), deadline()));
   const Clearance cleared = TRY(broker_.shard_clearances().obtain_to_delete(task));
   Partition* partition = TRY(led());
-  if (checked_in_ != context_.archive || needs_renewal(*partition) || is_damaged(*partition) ||
-      has_recorded_damage())
-    return {};
+  const UploadFacts facts = facts_of(*partition);
+  if (!facts.is_tiered || !facts.trusts_objects()) return {};
   const Offset still = std::min(wanted, wanted_local_start(*partition, cleared.time));
   return partition->tiering().drop(task, term_, still, deadline());
 }
@@ -325,7 +347,8 @@ Result<> UploadJob::drop(Task& task) {
 Result<> UploadJob::retire(Task& task) {
   TRY(broker_.shard_clearances().obtain_to_delete(task));
   const Partition* partition = TRY(led());
-  return needs_retirement(*partition) ? commit(task, next_generation(*partition)) : Result<>();
+  if (next_step(facts_of(*partition), UploadStep::kTrim) != UploadStep::kRetire) return {};
+  return commit(task, next_generation(*partition));
 }
 
 }  // namespace taffrail::tier

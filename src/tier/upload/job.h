@@ -7,6 +7,7 @@
 #include "tier/object/writer.h"
 #include "tier/parts.h"
 #include "tier/upload/precedents.h"
+#include "tier/upload/step.h"
 
 namespace taffrail::tier {
 
@@ -37,9 +38,8 @@ class UploadJob {
   Result<Partition*> led() const;
   /// A backup needs the records from `start` to `cut`.
   void want(Offset start, Offset cut);
-  /// Whether run() has something to do, other than the check of an idle partition.
-  bool is_due(Partition& partition);
-  bool needs_check(const Partition& partition) const;
+  /// Whether run() has something to do. A check alone counts only if `may_only_check`.
+  bool is_due(Partition& partition, bool may_only_check);
   /// Does a part of the work. After a failure, nothing is due for a while.
   void run(Task& task);
   void cancel() { puts_.cancel(); }
@@ -66,25 +66,25 @@ class UploadJob {
   };
 
   // job.cc
+  UploadFacts facts_of(const Partition& partition) const;
   bool may_upload(const Partition& partition) const;
   bool is_damaged(const Partition& partition) const;
-  bool has_recorded_damage() const;
-  bool needs_repair(const Partition& partition) const;
   bool is_passed(const Partition& partition) const;
   bool may_lose_objects(const Partition& partition) const;
   /// By then, the requests from before this leadership have landed.
   Instant late_until() const { return began_ + kLateRequestMax; }
-  bool needs_renewal(const Partition& partition) const;
+  void postpone_checks() { checks_from_ = runtime_.now() + context_.pause() * 10; }
   bool needs_generation(const Partition& partition) const;
   bool needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const;
-  bool needs_upload(const Partition& partition) const;
-  bool needs_retirement(const Partition& partition) const;
+  bool has_waiting_records(const Partition& partition) const;
   void notice_move(const Partition& partition);
   Offset wanted_local_start(const Partition& partition, WallTime time) const;
-  bool needs_drop(const Partition& partition) const;
   Result<> work(Task& task);
+  Result<> take(Task& task, UploadStep step);
   Result<> learn_reach(Task& task);
   Result<> renew(Task& task);
+  Result<> check_and_trim(Task& task);
+  Result<> repair(Task& task);
   Result<> drop(Task& task);
   Result<> retire(Task& task);
 

@@ -128,8 +128,7 @@ Result<> UploadJob::check(Task& task) {
   checked_in_ = archive;
   damaged_at_ = kNoOffset;
   damage_.clear();
-  if (!found || may_lose_objects(*TRY(led())))
-    checks_from_ = runtime_.now() + context_.pause() * 10;
+  if (!found || may_lose_objects(*TRY(led()))) postpone_checks();
   if (!found) note_damage(task, at, found.error());
   return {};
 }

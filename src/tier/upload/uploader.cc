@@ -108,8 +108,7 @@ void Uploader::on_partition(Partition& partition) {
 void Uploader::consider(const Job& job, bool may_only_check) {
   const Result<Partition*> partition = job->led();
   if (!partition || scope_.cancelled()) return;
-  const bool is_due = job->is_due(**partition) || (may_only_check && job->needs_check(**partition));
-  if (!is_due || std::exchange(job->is_queued, true)) return;
+  if (!job->is_due(**partition, may_only_check) || std::exchange(job->is_queued, true)) return;
   queue_.push_back(job);
   if (workers_ >= std::min(kUploadWorkersMax, running_.size() + queue_.size())) return;
   ++workers_;

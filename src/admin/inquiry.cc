@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "protocol/messages/list_offsets.h"
 #include "protocol/messages/metadata.h"
 
 namespace taffrail::admin {
@@ -34,11 +33,6 @@ std::map<BrokerId, std::vector<TopicPartition>> partitions_by_leader(const LogRa
   for (const auto& [at, range] : ranges)
     if (range) led[range->leader].push_back(at);
   return led;
-}
-
-bool is_temporary(const Error& error) {
-  return error.code == Errc::kNotLeader || error.code == Errc::kUnavailable ||
-         error.code == Errc::kTimedOut || error.code == Errc::kClosed;
 }
 
 Result<> await_topic(Task& task, client::Cluster& cluster, const std::string& name,
@@ -195,26 +189,11 @@ Result<std::set<BrokerId>> Inquiry::coordinators(Task& task, std::string_view na
 Result<std::vector<Result<FoundOffset>>> Inquiry::list_offsets(
     Task& task, BrokerId leader, const std::vector<TopicPartition>& partitions, int64_t timestamp,
     IsolationLevel isolation) {
-  protocol::ListOffsetsRequest request;
-  request.isolation_level = isolation;
-  std::map<std::pair<std::string_view, int32_t>, size_t> places;
-  for (const TopicPartition& at : partitions) {
-    if (request.topics.empty() || request.topics.back().name != at.topic)
-      request.topics.emplace_back().name = at.topic;
-    request.topics.back().partitions.push_back({at.partition, -1, timestamp, {}});
-    places[{at.topic, at.partition}] = static_cast<size_t>(&at - partitions.data());
-  }
-  const auto response = TRY(call(task, leader, request));
-  std::vector<Result<FoundOffset>> found(partitions.size(), fail(Errc::kCorrupt, "no response"));
-  for (const auto& topic : response.topics)
-    for (const auto& part : topic.partitions) {
-      const auto place = places.find({topic.name, part.partition_index});
-      if (place == places.end()) return client::mismatched_response("ListOffsets");
-      const size_t i = place->second;
-      found[i] = FoundOffset{part.offset.value, part.timestamp};
-      if (part.error_code != protocol::ErrorCode::kNone)
-        found[i] = client::retriable_error(part.error_code, partitions[i].text());
-    }
+  client::OffsetQuery query(timestamp, isolation == IsolationLevel::kReadCommitted);
+  for (const TopicPartition& at : partitions) query.add(at);
+  std::vector<Result<FoundOffset>> found = query.offsets(TRY(call(task, leader, query.request())));
+  for (Result<FoundOffset>& one : found)
+    if (!one) one = client::as_retriable(one.error());
   return found;
 }
 

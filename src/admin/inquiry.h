@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "client/metadata.h"
+#include "client/offset_query.h"
+#include "client/retry.h"
 #include "protocol/enums.h"
 
 namespace taffrail::admin {
@@ -26,10 +28,8 @@ using LogRanges = std::map<client::TopicPartition, Result<LogRange>>;
 std::map<BrokerId, std::vector<client::TopicPartition>> partitions_by_leader(
     const LogRanges& ranges);
 
-struct FoundOffset {
-  int64_t offset = -1;  ///< -1 if no record is as late as the time that was asked for.
-  int64_t timestamp = -1;
-};
+using client::FoundOffset;
+using client::is_temporary;
 
 class Inquiry {
  public:
@@ -97,9 +97,6 @@ class Inquiry {
   std::map<BrokerId, Error> unresponsive_;
   std::map<std::string, client::TopicView> topics_;
 };
-
-/// Whether the error may be gone after an election or a restart.
-bool is_temporary(const Error& error);
 
 /// Gives every broker a second to learn of a topic that has just been created, so that the next
 /// request may go to any of them. Errors: as Cluster::topic().

@@ -17,13 +17,10 @@ constexpr Duration kResetRequestTime = 5_s;
 template <class T>
 Result<T> despite_elections(Task& task, client::Cluster& cluster, Instant deadline,
                             const std::function<Result<T>(Inquiry&)>& attempt) {
-  for (client::Backoff pause = cluster.backoff();;) {
+  return client::retry(task, cluster, client::Repeat::kAtLeastOnce, deadline - 100_ms, [&] {
     Inquiry inquiry(cluster, deadline, kResetRequestTime);
-    Result<T> result = attempt(inquiry);
-    const Instant next = cluster.runtime().now() + pause.next();
-    if (result || !is_temporary(result.error()) || next + 100_ms >= deadline) return result;
-    TRY(cluster.runtime().sleep_until(task, next));
-  }
+    return attempt(inquiry);
+  });
 }
 
 Result<LogRanges> complete_ranges(Task& task, Inquiry& inquiry,

@@ -7,9 +7,9 @@
 #include "admin/group_lag.h"
 #include "base/printable.h"
 #include "base/text/strings.h"
+#include "client/config_query.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"
-#include "protocol/messages/describe_configs.h"
 
 namespace taffrail::admin {
 namespace {
@@ -71,14 +71,16 @@ constexpr KnownStall kKnownStalls[] = {
 Result<std::vector<Result<QueueConfigs>>> queue_configs_at(Task& task, Inquiry& inquiry,
                                                            BrokerId broker,
                                                            const std::vector<std::string>& groups) {
-  protocol::DescribeConfigsRequest request;
-  for (const std::string& group : groups)
-    request.resources.push_back({protocol::ConfigResourceType::kGroup, group, std::nullopt, {}});
-  const auto response = TRY(inquiry.call(task, broker, request));
-  std::map<std::string, Result<QueueConfigs>> by_name;
-  for (const auto& result : response.results) {
-    Result<QueueConfigs>& own = by_name[result.resource_name];
-    for (const auto& config : result.configs)
+  client::ConfigQuery query(protocol::ConfigResourceType::kGroup);
+  for (const std::string& group : groups) query.add(group);
+  std::vector<Result<QueueConfigs>> all;
+  for (const auto& configs : query.configs(TRY(inquiry.call(task, broker, query.request())))) {
+    Result<QueueConfigs>& own = all.emplace_back();
+    if (!configs) {
+      own = std::unexpected(configs.error());
+      continue;
+    }
+    for (const auto& config : *configs)
       if (config.value && !config.name.starts_with("consumer.") &&
           !config.name.starts_with("streams."))
         (*own)[config.name] = {*config.value,
@@ -86,14 +88,6 @@ Result<std::vector<Result<QueueConfigs>>> queue_configs_at(Task& task, Inquiry& 
     // The default of one of Kafka's configs does not act while a wider config replaces it.
     std::erase_if(*own,
                   [&](const auto& config) { return own->contains("taffrail." + config.first); });
-    if (result.error_code != protocol::ErrorCode::kNone)
-      own =
-          std::unexpected(client::kafka_error(result.error_code, "group " + result.resource_name));
-  }
-  std::vector<Result<QueueConfigs>> all;
-  for (const std::string& group : groups) {
-    if (!by_name.contains(group)) return client::mismatched_response("DescribeConfigs");
-    all.push_back(by_name.at(group));
   }
   return all;
 }
@@ -291,19 +285,17 @@ Result<client::GroupDescription> describe_queue(Task& task, client::Cluster& clu
 
 Result<QueueReport> read_queue(Task& task, client::Cluster& cluster, const std::string& group,
                                Instant deadline) {
-  for (client::Backoff pause = cluster.backoff();;) {
-    const auto described = TRY(describe_queue(task, cluster, group, deadline));
-    Inquiry inquiry(cluster, Instant::never(), kQueueRequestTime);
-    auto reports = read_queues(task, inquiry,
-                               {{group, "share", described.state, "share", described.coordinator}});
-    QueueReport& report = reports.front();
-    const Result<> known =
-        report.description ? report.states : std::unexpected(report.description.error());
-    if (known) return std::move(report);
-    const Instant next = cluster.runtime().now() + pause.next();
-    if (!is_temporary(known.error()) || next >= deadline) return std::unexpected(known.error());
-    TRY(cluster.runtime().sleep_until(task, next));
-  }
+  return client::retry(
+      task, cluster, client::Repeat::kAtLeastOnce, deadline, [&]() -> Result<QueueReport> {
+        const auto described = TRY(describe_queue(task, cluster, group, deadline));
+        Inquiry inquiry(cluster, Instant::never(), kQueueRequestTime);
+        auto reports = read_queues(
+            task, inquiry, {{group, "share", described.state, "share", described.coordinator}});
+        QueueReport& report = reports.front();
+        if (!report.description) return std::unexpected(report.description.error());
+        if (!report.states) return std::unexpected(report.states.error());
+        return std::move(report);
+      });
 }
 
 std::map<std::string, std::map<std::string, int64_t>> unfinished_by_topic(Task& task,

@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "base/text/strings.h"
+#include "client/config_query.h"
 #include "protocol/messages/catch_up_tag.h"
 #include "protocol/messages/describe_cluster.h"
-#include "protocol/messages/describe_configs.h"
 #include "protocol/messages/describe_log_dirs.h"
 #include "protocol/messages/list_offsets.h"
 
@@ -28,28 +28,18 @@ std::optional<int64_t> unless_negative(int64_t number) {
   return number < 0 ? std::nullopt : std::optional(number);
 }
 
-protocol::DescribeConfigsRequest::Resource resource_of_broker(BrokerId id) {
-  return {protocol::ConfigResourceType::kBroker, std::to_string(id.value)};
-}
-
-Result<std::vector<SurveyedConfig>> ask_for_configs(
-    Task& task, KafkaConnection& connection, protocol::DescribeConfigsRequest::Resource resource,
-    Instant deadline) {
-  protocol::DescribeConfigsRequest request;
-  request.include_synonyms = true;
-  request.include_documentation = true;
-  request.resources.push_back(std::move(resource));
-  const auto response = TRY(connection.call(task, request, deadline));
-  if (response.results.size() != 1) return client::mismatched_response("DescribeConfigs");
-  TRY(check_code(response.results[0].error_code, response.results[0].resource_name));
-  std::map<std::string_view, const protocol::DescribeConfigsResponse::Config*> by_name;
-  for (const auto& config : response.results[0].configs) by_name[config.name] = &config;
+Result<std::vector<SurveyedConfig>> ask_for_configs(Task& task, KafkaConnection& connection,
+                                                    protocol::ConfigResourceType type,
+                                                    std::string name, Instant deadline,
+                                                    client::ConfigQuery::Keys keys = std::nullopt) {
+  client::ConfigQuery query(type, std::move(keys),
+                            client::ConfigQuery::Detail::kSynonymsAndDocumentation);
+  query.add(std::move(name));
   std::vector<SurveyedConfig> configs;
-  for (const auto& [name, c] : by_name)
-    configs.push_back({c->name, c->value,
-                       c->synonyms.size() > 1 ? c->synonyms[1].value : std::nullopt,
-                       c->config_source, c->config_type, c->read_only, c->is_sensitive,
-                       c->documentation.value_or("")});
+  for (const auto& c : TRY(query.only(TRY(connection.call(task, query.request(), deadline)))))
+    configs.push_back({c.name, c.value, c.synonyms.size() > 1 ? c.synonyms[1].value : std::nullopt,
+                       c.config_source, c.config_type, c.read_only, c.is_sensitive,
+                       c.documentation.value_or("")});
   return configs;
 }
 
@@ -117,7 +107,8 @@ Result<> choose_broker(Task& task, Inquiry& inquiry) {
   });
 }
 
-Result<> choose_current_broker(Task& task, client::Cluster& cluster, Instant deadline) {
+Result<std::shared_ptr<KafkaConnection>> choose_current_broker(Task& task, client::Cluster& cluster,
+                                                               Instant deadline) {
   Runtime& runtime = cluster.runtime();
   protocol::DescribeClusterRequest request;
   request.unknown_tags.add(protocol::kCatchUpTag, "");
@@ -131,19 +122,17 @@ Result<> choose_current_broker(Task& task, client::Cluster& cluster, Instant dea
       if (response ? response->error_code != protocol::ErrorCode::kRequestTimedOut
                    : response.error().code == Errc::kUnsupported) {
         cluster.prefer((*connection)->peer());
-        return cluster.refresh(task, {}, deadline);
+        TRY(cluster.refresh(task, {}, deadline));
+        if ((*connection)->is_open()) return connection;
+      } else if (!response && !is_temporary(response.error())) {
+        return std::unexpected(response.error());
       }
-      if (!response && !is_temporary(response.error())) return std::unexpected(response.error());
     }
     TRY(runtime.sleep_for(task, 100_ms));
-    if (!broker) (void)cluster.refresh(task, {}, soon());
+    broker = client::next_broker(task, cluster, broker, soon(),
+                                 connection ? (*connection)->peer() : Endpoint{});
     if (runtime.now() + 100_ms >= deadline)
       return fail(Errc::kUnavailable, "no broker can confirm that its metadata is current");
-    const auto& all = cluster.brokers();
-    const auto next = std::find_if(
-        all.upper_bound(broker.value_or(kNoBroker)), all.end(),
-        [&](const auto& one) { return !connection || one.second.at != (*connection)->peer(); });
-    broker = next == all.end() ? std::nullopt : std::optional(next->first);
   }
 }
 
@@ -174,7 +163,7 @@ Result<std::vector<SurveyedConfig>> survey_topic_configs(Task& task, Inquiry& in
   TRY(inquiry.retry(task, [&](Instant deadline) -> Result<> {
     const auto connection = TRY(inquiry.cluster().connect_any(task, deadline));
     configs = TRY(
-        ask_for_configs(task, *connection, {protocol::ConfigResourceType::kTopic, name}, deadline));
+        ask_for_configs(task, *connection, protocol::ConfigResourceType::kTopic, name, deadline));
     return {};
   }));
   return configs;
@@ -184,7 +173,8 @@ Result<std::vector<SurveyedConfig>> survey_broker_configs(Task& task, Inquiry& i
                                                           BrokerId broker) {
   std::vector<SurveyedConfig> configs;
   const auto ask = [&](Task& t, BrokerId id, KafkaConnection& to, Instant deadline) -> Result<> {
-    configs = TRY(ask_for_configs(t, to, resource_of_broker(id), deadline));
+    configs = TRY(ask_for_configs(t, to, protocol::ConfigResourceType::kBroker,
+                                  std::to_string(id.value), deadline));
     return {};
   };
   const auto errors = inquiry.ask_each(task, {broker}, ask);
@@ -210,9 +200,9 @@ std::map<BrokerId, std::string> survey_retirements(Task& task, Inquiry& inquiry,
                                                    const std::vector<BrokerId>& brokers) {
   std::map<BrokerId, std::string> all;
   const auto ask = [&](Task& t, BrokerId id, KafkaConnection& to, Instant deadline) -> Result<> {
-    protocol::DescribeConfigsRequest::Resource resource = resource_of_broker(id);
-    resource.configuration_keys.emplace().emplace_back("taffrail.retire");
-    const auto configs = TRY(ask_for_configs(t, to, std::move(resource), deadline));
+    const auto configs =
+        TRY(ask_for_configs(t, to, protocol::ConfigResourceType::kBroker, std::to_string(id.value),
+                            deadline, std::vector<std::string>{"taffrail.retire"}));
     if (!configs.empty() && configs[0].value) all[id] = *configs[0].value;
     return {};
   };

@@ -70,8 +70,11 @@ Result<std::vector<SurveyedConfig>> survey_topic_configs(Task& task, Inquiry& in
 Result<> choose_broker(Task& task, Inquiry& inquiry);
 /// The same, with a broker whose metadata has every change that was acknowledged before the call. A
 /// command that reads before it writes needs this, because a broker that is cut off still responds.
+/// The cluster prefers the returned connection while that is open.
 /// Errors: kUnavailable if the metadata has no leader until `deadline`.
-Result<> choose_current_broker(Task& task, client::Cluster& cluster, Instant deadline);
+Result<std::shared_ptr<client::KafkaConnection>> choose_current_broker(Task& task,
+                                                                       client::Cluster& cluster,
+                                                                       Instant deadline);
 
 // These need one of the first three to have run. The partitions of a topic must be adjacent.
 

@@ -10,6 +10,7 @@
 #include "admin/undelete_space.h"
 #include "base/internal_topics.h"
 #include "client/admin/admin.h"
+#include "client/retry.h"
 #include "consensus/raft/configuration.h"
 #include "protocol/messages/delete_topics.h"
 #include "record/builder.h"
@@ -213,15 +214,13 @@ Result<TrashReply> Undeletion::read(Task& task, const ClosedLog& log, Offset fro
   }
   const TrashRequest request{TrashRequest::Action::kRead, log.key, from, log.last};
   const Instant deadline = soon();
-  for (client::Backoff pause = cluster_.backoff();;) {
-    Result<TrashReply> reply = ask_trash(task, cluster_, log.replica.node, request, deadline);
-    if (reply) return reply;
-    const Instant next = cluster_.runtime().now() + pause.next();
-    if (reply.error().code == Errc::kInvalid || next >= deadline)
-      return fail(reply.error(), fmt::format("partition {} on broker {}", log.key.partition,
-                                             log.replica.node.value));
-    TRY(cluster_.runtime().sleep_until(task, next));
-  }
+  Result<TrashReply> reply = client::retry_if(
+      task, cluster_, deadline,
+      [&] { return ask_trash(task, cluster_, log.replica.node, request, deadline); },
+      [](const Error& error) { return error.code != Errc::kInvalid; });
+  if (reply) return reply;
+  return fail(reply.error(),
+              fmt::format("partition {} on broker {}", log.key.partition, log.replica.node.value));
 }
 
 Result<std::optional<Offset>> Undeletion::walk(Task& task, CopyPlan::Stretch& stretch,
@@ -321,26 +320,28 @@ Result<> Undeletion::append(Task& task, MirrorRequest& request) {
   const client::TopicPartition to{name_, request.partitions.front().key.partition};
   if (!request.batches.empty()) TRY(space_->check(task, request.batches.size()));
   const Instant deadline = cluster_.runtime().now() + options_.timeout * 4;
-  for (client::Backoff pause = cluster_.backoff();;) {
-    const Result<client::LeaderView> leader = cluster_.leader(task, to, soon());
-    const Result<MirrorReply> reply =
-        leader ? ask_about_mirrors(task, cluster_, request, soon(), leader->broker)
-               : std::unexpected(leader.error());
-    if (reply) {
-      if (reply->partitions.size() != 1) return client::mismatched_response("DescribeCluster");
-      request.partitions.front().end = reply->partitions.front().end;
-      request.batches.clear();
-      return {};
-    }
-    const protocol::ErrorCode code = client::kafka_code(reply.error());
-    const Instant next = cluster_.runtime().now() + pause.next();
-    TRY(space_->check(task, code == protocol::ErrorCode::kKafkaStorageError ? INT32_MAX : 0));
-    if (next >= deadline || (code != protocol::ErrorCode::kNone && !protocol::is_retriable(code) &&
-                             code != protocol::ErrorCode::kBrokerNotAvailable))
-      return fail(reply.error(), fmt::format("partition {}", to.partition));
-    if (leader) cluster_.forget_leader(to, leader->epoch);
-    TRY(cluster_.runtime().sleep_until(task, next));
-  }
+  Result<> has_space;
+  const auto attempt = [&]() -> Result<MirrorReply> {
+    const client::LeaderView leader = TRY(cluster_.leader(task, to, soon()));
+    Result<MirrorReply> reply = ask_about_mirrors(task, cluster_, request, soon(), leader.broker);
+    if (!reply) cluster_.forget_leader(to, leader.epoch);
+    return reply;
+  };
+  const auto is_worth_repeating = [&](const Error& error) {
+    const protocol::ErrorCode code = client::kafka_code(error);
+    has_space =
+        space_->check(task, code == protocol::ErrorCode::kKafkaStorageError ? INT32_MAX : 0);
+    return has_space && (code == protocol::ErrorCode::kNone || protocol::is_retriable(code) ||
+                         client::is_temporary(error));
+  };
+  const Result<MirrorReply> reply =
+      client::retry_if(task, cluster_, deadline, attempt, is_worth_repeating);
+  TRY(has_space);
+  if (!reply) return fail(reply.error(), fmt::format("partition {}", to.partition));
+  if (reply->partitions.size() != 1) return client::mismatched_response("DescribeCluster");
+  request.partitions.front().end = reply->partitions.front().end;
+  request.batches.clear();
+  return {};
 }
 
 Result<> Undeletion::copy(Task& task, const PartitionKey& key) {

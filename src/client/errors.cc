@@ -4,6 +4,7 @@
 #include "base/conditional_append.h"
 #include "client/admin/cluster_admin.h"
 #include "client/connection.h"
+#include "client/retry.h"
 
 namespace taffrail::client {
 namespace {
@@ -85,8 +86,7 @@ Result<> check_code(ErrorCode code, std::string_view about, std::string_view sai
 }
 
 std::unexpected<Error> retriable_error(ErrorCode code, std::string_view about) {
-  return fail(protocol::is_retriable(code) ? Errc::kUnavailable : errc_of(code),
-              kafka_error(code, about));
+  return as_retriable(kafka_error(code, about));
 }
 
 std::unexpected<Error> mismatched_response(std::string_view api) {

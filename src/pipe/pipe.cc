@@ -7,6 +7,7 @@
 
 #include "client/admin/group_admin.h"
 #include "client/consumer/group_offsets.h"
+#include "client/retry.h"
 #include "pipe/errors.h"
 
 namespace taffrail::pipe {
@@ -278,7 +279,8 @@ Result<> Pipe::process_record(Task& task) {
   if (!made) {
     const auto error =
         fail(made.error(), "the schema of " + place_of_record(options_, partition, record.offset));
-    if (client::is_passing(made.error().code) || task.cancelled()) return error;
+    if (client::is_temporary(made.error(), client::Repeat::kInSession) || task.cancelled())
+      return error;
     obstacle_ = error.error();
     return {};
   }

@@ -1,8 +1,7 @@
 #include <algorithm>
 #include <deque>
 
-#include "client/consumer/fetched.h"
-#include "protocol/messages/fetch.h"
+#include "client/fetch_query.h"
 #include "query/topic_source.h"
 #include "record/record_stream.h"
 
@@ -17,15 +16,6 @@ constexpr size_t kScanFetchMin = 16_KiB;
 /// The least guess at the size of a record, for a fetch of a few offsets.
 constexpr int64_t kGuessedRecordBytes = 4_KiB;
 constexpr size_t kHeldPerFetchedByte = 8;
-
-// Kafka omits the partition of a throttled fetch, and Taffrail only its records.
-bool is_withheld(const protocol::FetchResponse& response) {
-  for (const auto& topic : response.responses)
-    for (const auto& part : topic.partitions)
-      if (part.error_code != protocol::ErrorCode::kNone || part.records.size_bytes() > 0)
-        return false;
-  return response.throttle_time_ms > 0;
-}
 
 class TopicScan final : public Feed {
  public:
@@ -54,6 +44,7 @@ class TopicScan final : public Feed {
  private:
   struct Reading {
     TopicSource::Stretch left;
+    std::optional<client::FetchQuery> query = {};
     std::shared_ptr<client::KafkaConnection> connection = nullptr;
     std::shared_ptr<client::PendingAnswer> pending = nullptr;
   };
@@ -87,18 +78,13 @@ class TopicScan final : public Feed {
         std::min(narrowing_.offsets.next_from(left.begin.value)->end, left.end.value) -
         left.begin.value;
     const auto guess = static_cast<size_t>(std::min<int64_t>(offsets, 1024) * record_bytes_);
-    protocol::FetchRequest request;
-    request.max_bytes = static_cast<int32_t>(std::clamp(guess, kScanFetchMin, fetch_size_));
-    request.isolation_level = protocol::IsolationLevel::kReadCommitted;
-    request.topics.push_back({source_.name(), source_.id(), {}, {}});
-    auto& part = request.topics[0].partitions.emplace_back();
-    part.partition = left.partition;
-    part.current_leader_epoch = leader.epoch;
-    part.fetch_offset = left.begin;
-    part.partition_max_bytes = request.max_bytes;
+    const ByteCount max = std::clamp(guess, kScanFetchMin, fetch_size_);
+    client::FetchQuery& query =
+        reading.query.emplace(client::FetchOptions{.max = max, .committed_only = true});
+    query.add({{source_.name(), left.partition}, source_.id(), leader.epoch, left.begin, max});
     reading.connection = TRY(source_.connect(task, leader.broker, deadline));
     reading.pending = TRY(reading.connection->submit(
-        request, TRY(reading.connection->version_of(protocol::ApiKey::kFetch))));
+        query.request(), TRY(reading.connection->version_of(protocol::ApiKey::kFetch))));
     return {};
   }
 
@@ -122,40 +108,31 @@ class TopicScan final : public Feed {
     TRY(source_.await(task, *reading.connection, *pending, deadline));
     const auto response =
         TRY(reading.connection->receive<protocol::FetchResponse>(task, *pending, deadline));
-    if (response.error_code != protocol::ErrorCode::kNone)
-      return std::unexpected(client::kafka_error(response.error_code, "Fetch"));
-    if (is_withheld(response)) {
+    const client::Page page = TRY(client::in_range(reading.query->pages(response).front(),
+                                                   {source_.name(), reading.left.partition}));
+    if (page.state == client::Page::State::kThrottled) {
       Runtime& runtime = source_.guard().runtime();
       const Instant until = runtime.now() + Duration::from_ms(response.throttle_time_ms);
       TRY(runtime.sleep_until(task, std::min(until, source_.guard().deadline())));
-      return fail(Errc::kBusy, "the client has exceeded its quota");
+      return client::throttled_error();
     }
-    if (response.responses.size() != 1 || response.responses[0].partitions.size() != 1 ||
-        response.responses[0].partitions[0].partition_index != reading.left.partition)
-      return client::mismatched_response("Fetch");
     const UnfinishedStreams::Pausing pausing(scratch_.unfinished(), [&task] { give_way(task); });
-    return take(response.responses[0].partitions[0], reading.left);
+    return take(page, reading.left);
   }
 
-  Result<> take(const protocol::FetchResponse::Partition& part, TopicSource::Stretch& left) {
-    if (part.error_code != protocol::ErrorCode::kNone)
-      return std::unexpected(client::kafka_error(part.error_code, "topic " + source_.name()));
-    std::vector<client::AbortedRange> aborted;
-    if (part.aborted_transactions)
-      for (const auto& each : *part.aborted_transactions)
-        aborted.push_back({each.producer_id, each.first_offset});
+  Result<> take(const client::Page& page, TopicSource::Stretch& left) {
     const size_t held_max = fetch_size_max_ * kHeldPerFetchedByte;
     client::Fetched fetched =
-        TRY(client::read_fetched(part.records.flat(), left.begin, aborted, &scratch_, held_max,
+        TRY(client::read_fetched(page.batches, left.begin, page.aborted, &scratch_, held_max,
                                  client::kNoEnd, source_.cluster().memory()));
     if (fetched.next <= left.begin) return fail(Errc::kUnavailable, "its leader sends no records");
-    record_bytes_ = std::max(kGuessedRecordBytes, static_cast<int64_t>(part.records.size_bytes()) /
+    record_bytes_ = std::max(kGuessedRecordBytes, static_cast<int64_t>(page.batches.size()) /
                                                       (fetched.next - left.begin));
     size_t held = 0;
     for (const client::ConsumedRecord& record : fetched.records) held += client::held_bytes(record);
     // The rest of a response that did not fit is fetched again.
     if (held >= held_max) fetch_size_ = std::max(fetch_size_ / 2, kScanFetchMin);
-    if (!charge_.set(held + ahead_.size() * std::max(fetch_size_, part.records.size_bytes())))
+    if (!charge_.set(held + ahead_.size() * std::max(fetch_size_, page.batches.size())))
       return std::unexpected(*source_.guard().failure());
     std::erase_if(fetched.records, [&](const client::ConsumedRecord& record) {
       return record.offset >= left.end || !narrowing_.offsets.contains(record.offset.value);

@@ -4,7 +4,8 @@
 
 #include <algorithm>
 
-#include "protocol/messages/list_offsets.h"
+#include "client/offset_query.h"
+#include "client/retry.h"
 #include "query/hidden_records.h"
 
 namespace taffrail::query {
@@ -17,14 +18,6 @@ constexpr Duration kFirstRoundTime = 2_s;
 /// After this time another broker may lead.
 constexpr Duration kAttemptTime = 5_s;
 constexpr Duration kRecoveryPause = 100_ms;
-
-bool may_pass(Errc code) {
-  using enum Errc;
-  for (const Errc passing :
-       {kTimedOut, kClosed, kNotLeader, kFenced, kUnavailable, kBusy, kNotFound, kOutOfRange})
-    if (code == passing) return true;
-  return false;
-}
 
 std::vector<int32_t> partitions_in(std::span<const TopicSource::Stretch> stretches) {
   std::vector<int32_t> partitions;
@@ -100,27 +93,27 @@ Result<> TopicSource::await(Task& task, client::KafkaConnection& connection,
 TopicSource::Offsets TopicSource::ask_once(Task& task, const std::vector<int32_t>& partitions,
                                            int64_t what, Instant deadline, bool committed_only) {
   struct Exchange {
-    protocol::ListOffsetsRequest request;
-    std::shared_ptr<client::KafkaConnection> connection;
-    Result<std::shared_ptr<client::PendingAnswer>> pending;
+    client::OffsetQuery query;
+    std::shared_ptr<client::KafkaConnection> connection = nullptr;
+    Result<std::shared_ptr<client::PendingAnswer>> pending = {};
   };
   Offsets found;
   std::map<BrokerId, Exchange> exchanges;
   for (const int32_t partition : partitions) {
     const Result<client::LeaderView> leader = leader_of(partition);
-    found[partition] = std::unexpected(leader ? client::mismatched_response("ListOffsets").error()
-                                              : leader.error());
-    if (!leader) continue;
-    auto& topics = exchanges[leader->broker].request.topics;
-    if (topics.empty()) topics.emplace_back().name = name_;
-    topics[0].partitions.push_back({partition, leader->epoch, what, {}});
+    if (!leader) {
+      found[partition] = std::unexpected(leader.error());
+      continue;
+    }
+    const Exchange blank{client::OffsetQuery(what, what == kEndOffset && committed_only)};
+    exchanges.try_emplace(leader->broker, blank)
+        .first->second.query.add({name_, partition}, leader->epoch);
   }
   const auto send = [&](BrokerId broker, Exchange& exchange) -> decltype(Exchange::pending) {
-    if (what == kEndOffset && committed_only)
-      exchange.request.isolation_level = protocol::IsolationLevel::kReadCommitted;
     exchange.connection = TRY(connect(task, broker, deadline));
     return exchange.connection->submit(
-        exchange.request, TRY(exchange.connection->version_of(protocol::ApiKey::kListOffsets)));
+        exchange.query.request(),
+        TRY(exchange.connection->version_of(protocol::ApiKey::kListOffsets)));
   };
   const auto receive = [&](Exchange& exchange) -> Result<protocol::ListOffsetsResponse> {
     if (!exchange.pending) return std::unexpected(exchange.pending.error());
@@ -130,19 +123,11 @@ TopicSource::Offsets TopicSource::ask_once(Task& task, const std::vector<int32_t
   };
   for (auto& [broker, exchange] : exchanges) exchange.pending = send(broker, exchange);
   for (auto& [broker, exchange] : exchanges) {
-    const auto response = receive(exchange);
-    if (!response)
-      for (const auto& asked : exchange.request.topics[0].partitions)
-        found[asked.partition_index] = std::unexpected(response.error());
-    if (!response || response->topics.size() != 1) continue;
-    for (const auto& part : response->topics[0].partitions) {
-      const auto entry = found.find(part.partition_index);
-      if (entry == found.end()) continue;
-      if (part.error_code != protocol::ErrorCode::kNone)
-        entry->second = std::unexpected(client::kafka_error(part.error_code, "topic " + name_));
-      else if (what >= 0 || part.offset != kNoOffset)
-        entry->second = part.offset;
-    }
+    const auto offsets = exchange.query.offsets(receive(exchange));
+    for (size_t i = 0; i < offsets.size(); ++i)
+      found[exchange.query.partitions()[i].partition] =
+          offsets[i] ? Result<Offset>(Offset(offsets[i]->offset))
+                     : std::unexpected(offsets[i].error());
   }
   return found;
 }
@@ -151,7 +136,7 @@ Result<> TopicSource::recover(Task& task, int32_t partition, const Error& error,
   Runtime& runtime = guard_.runtime();
   if (error.code == Errc::kCancelled) return std::unexpected(error);
   const std::string context = fmt::format("partition {}-{} cannot be read", name_, partition);
-  if (!may_pass(error.code)) return fail(error, context);
+  if (!client::is_temporary(error, client::Repeat::kWithNewMetadata)) return fail(error, context);
   TRY(runtime.sleep_until(task, std::min(runtime.now() + kRecoveryPause, deadline)));
   // The last reason is more useful than a refresh that runs out of time.
   if (runtime.now() + kRecoveryPause >= deadline) {
@@ -162,7 +147,8 @@ Result<> TopicSource::recover(Task& task, int32_t partition, const Error& error,
   }
   const Result<> refreshed =
       cluster_.refresh(task, {name_}, std::min(deadline, runtime.now() + kFirstRoundTime));
-  if (!refreshed && !may_pass(refreshed.error().code)) return refreshed;
+  if (!refreshed && !client::is_temporary(refreshed.error(), client::Repeat::kWithNewMetadata))
+    return refreshed;
   return check_identity();
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/conditional_append.h"
 #include "client/admin/admin.h"
+#include "client/retry.h"
 #include "registry/decisions.h"
 #include "registry/follower.h"
 
@@ -12,13 +13,10 @@ namespace {
 
 Result<> until_done(Task& task, client::Cluster& cluster, const std::string& topic,
                     Instant deadline, const std::function<Result<>()>& attempt) {
-  for (client::Backoff pause = cluster.backoff();;) {
-    const Result<> done = attempt();
-    const Instant next = cluster.runtime().now() + pause.next();
-    if (done || done.error().code == Errc::kRefused || next >= deadline) return done;
+  return client::retry_if(task, cluster, deadline, attempt, [&](const Error& error) {
     cluster.forget_leader({topic, 0}, INT32_MAX);
-    TRY(cluster.runtime().sleep_until(task, next));
-  }
+    return error.code != Errc::kRefused;
+  });
 }
 
 Adoption survey(const Table& table) {

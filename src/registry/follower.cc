@@ -91,7 +91,7 @@ Result<> Follower::read_until(Task& task, const TopicLeader& leader, std::option
                               Duration wait, Instant deadline) {
   for (;; wait = kFetchWait) {
     const Offset from = position();
-    const TopicLeader::Page page = TRY(leader.fetch(task, from, wait, deadline));
+    const client::Page page = TRY(leader.fetch(task, from, wait, deadline));
     if (page.start > from) {
       if (load_->reading.has_begun())
         start_over(load_->topic_id, "records were deleted before they were read", true);
@@ -102,12 +102,12 @@ Result<> Follower::read_until(Task& task, const TopicLeader& leader, std::option
       if (watch_.fate == Fate::kOpen && position() > watch_.offset) watch_.fate = Fate::kUnknown;
       give_way(task);
     }));
-    if (!end) end = page.stable_end;
+    if (!end) end = page.stable;
     if (position() >= *end) return {};
     if (position() > from) continue;
     // Another writer's transaction may stay open for minutes. Where offsets are checked, the last
     // stable offset may only lag for a moment, and the records after it have been acknowledged.
-    const bool is_held_back = from >= page.stable_end;
+    const bool is_held_back = from >= page.stable;
     if (is_held_back && !TRY(leader.settings(task, deadline)).checks_offsets) return {};
     if (wait == kFetchWait)
       return fail(Errc::kUnavailable,

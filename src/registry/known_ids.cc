@@ -6,6 +6,7 @@
 #include <set>
 
 #include "client/gateway_options.h"
+#include "client/retry.h"
 #include "registry/guid.h"
 #include "registry/reading.h"
 #include "registry/records.h"
@@ -164,21 +165,20 @@ Result<> KnownIds::catch_up(Task& task, Instant deadline) {
 }
 
 Result<> KnownIds::read_to_end(Task& task, Instant deadline) {
-  for (client::Backoff pause = cluster_->backoff();;) {
+  bool is_gone = false;
+  const auto attempt = [&]() -> Result<> {
     const auto leader = TopicLeader::find(task, *cluster_, partition_.topic, deadline);
-    const bool is_gone = !leader && leader.error().code == Errc::kNotFound;
+    is_gone = !leader && leader.error().code == Errc::kNotFound;
     if (is_gone || (leader && leader->topic_id() != topic_id_)) {
       start_again(Offset(0), "the topic was deleted");
       complete_ = nullptr;
     }
-    const Result<> read =
-        leader ? read_from(task, *leader, deadline) : std::unexpected(leader.error());
-    if (read) return {};
+    return leader ? read_from(task, *leader, deadline) : std::unexpected(leader.error());
+  };
+  return client::retry_if(task, *cluster_, deadline, attempt, [&](const Error& error) {
     cluster_->forget_leader(partition_, INT32_MAX);
-    const Instant next = runtime_.now() + pause.next();
-    if (is_gone || read.error().code == Errc::kRefused || next >= deadline) return read;
-    TRY(runtime_.sleep_until(task, next));
-  }
+    return !is_gone && error.code != Errc::kRefused;
+  });
 }
 
 Result<> KnownIds::read_from(Task& task, const TopicLeader& leader, Instant deadline) {
@@ -189,7 +189,7 @@ Result<> KnownIds::read_from(Task& task, const TopicLeader& leader, Instant dead
   // ListOffsets names the topic, so even without new records one fetch has to confirm its id.
   do {
     const Offset before = reading_.position();
-    const TopicLeader::Page page = TRY(leader.fetch(task, before, Duration(), deadline));
+    const client::Page page = TRY(leader.fetch(task, before, Duration(), deadline));
     if (page.start > before) start_again(page.start, "the log now starts there");
     TRY(reading_.take(leader, page, [&](const auto& records) { apply(task, records); }));
     if (reading_.position() == before && reading_.position() < end)

@@ -8,7 +8,7 @@ namespace {
 uint64_t digest_of(Offset offset) { return mix64(0, static_cast<uint64_t>(offset.value)); }
 
 // Decodes a page in pieces, which bounds the memory that a compressed batch can take.
-Result<> for_each_piece(const TopicLeader::Page& page, Offset from, const auto& visit) {
+Result<> for_each_piece(const client::Page& page, Offset from, const auto& visit) {
   do {
     const client::Fetched piece =
         TRY(client::read_fetched(page.batches, from, page.aborted, nullptr, 1_MiB));
@@ -32,7 +32,7 @@ Result<Reading::Continuity> Reading::check(Task& task, const TopicLeader& leader
   return doubt_ ? Continuity::kUnprovable : Continuity::kWhole;
 }
 
-Result<> Reading::take(const TopicLeader& leader, const TopicLeader::Page& page,
+Result<> Reading::take(const TopicLeader& leader, const client::Page& page,
                        const std::function<void(const Records&)>& deliver) {
   CHECK(!doubt_ || follows(leader));
   leader_epoch_ = leader.epoch();
@@ -52,7 +52,7 @@ Result<bool> Reading::resolve_doubt(Task& task, const TopicLeader& leader, Insta
   CHECK(follows(leader));
   while (doubt_->checked < doubt_->end) {
     const Offset from = doubt_->checked;
-    const TopicLeader::Page page = TRY(leader.fetch(task, from, Duration(), deadline));
+    const client::Page page = TRY(leader.fetch(task, from, Duration(), deadline));
     if (page.start > from) return false;
     TRY(for_each_piece(page, from, [&](const client::Fetched& piece) {
       for (const client::ConsumedRecord& record : piece.records)

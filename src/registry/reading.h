@@ -31,7 +31,7 @@ class Reading {
   using Records = std::vector<client::ConsumedRecord>;
   /// Delivers the records of a page that was fetched at position(), in pieces of about 1 MiB. A
   /// new leader must have passed check(), unless nothing has been read.
-  Result<> take(const TopicLeader& leader, const TopicLeader::Page& page,
+  Result<> take(const TopicLeader& leader, const client::Page& page,
                 const std::function<void(const Records&)>& deliver);
   /// Returns false if the topic has to be read again. After an error the progress is kept.
   Result<bool> resolve_doubt(Task& task, const TopicLeader& leader, Instant deadline);

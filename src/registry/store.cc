@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/conditional_append.h"
+#include "client/retry.h"
 #include "registry/change_text.h"
 
 namespace taffrail::registry {
@@ -131,17 +132,18 @@ Result<> Store::read(Task& task, std::optional<uint64_t> ticket, Duration wait, 
 }
 
 Result<> Store::retry(Task& task, Instant deadline, const std::function<Result<>()>& attempt) {
-  client::Backoff pause(runtime_, 10_ms, 500_ms);
   std::optional<Error> last;
-  for (int refusals = 0;;) {
-    const Result<> done = attempt();
-    if (done) return {};
-    if (!last || runtime_.now() < deadline) last = done.error();
+  int refusals = 0;
+  const auto is_worth_repeating = [&](const Error& error) {
     // After one refusal, the credentials are fetched again.
-    if (done.error().code == Errc::kRefused && ++refusals > 2) return done;
-    const Instant next = runtime_.now() + pause.next();
-    if (next >= deadline || !runtime_.sleep_until(task, next)) return std::unexpected(*last);
-  }
+    const bool is_final = error.code == Errc::kRefused && ++refusals > 2;
+    // An attempt that the deadline cuts short says less than the one before it.
+    if (is_final || !last || runtime_.now() < deadline) last = error;
+    return !is_final;
+  };
+  if (client::retry_if(task, runtime_, {10_ms, 500_ms}, deadline, attempt, is_worth_repeating))
+    return {};
+  return std::unexpected(*last);
 }
 
 Outcome<> Store::catch_up(Task& task, Instant deadline) {

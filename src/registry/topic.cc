@@ -6,9 +6,8 @@
 
 #include "base/conditional_append.h"
 #include "client/admin/admin.h"
-#include "protocol/messages/describe_configs.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/list_offsets.h"
+#include "client/config_query.h"
+#include "client/offset_query.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
@@ -44,15 +43,8 @@ Instant TopicLeader::limit(Instant deadline) const {
 }
 
 Result<Offset> TopicLeader::confirmed_end(Task& task, Instant deadline) const {
-  protocol::ListOffsetsRequest request;
-  auto& topic = request.topics.emplace_back();
-  topic.name = topic_;
-  topic.partitions.push_back({0, view_.epoch, protocol::ListOffsetsTimestamp::kLatest, {}});
-  const auto response = TRY(connection_->call(task, request, limit(deadline)));
-  if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
-    return client::mismatched_response("ListOffsets");
-  TRY(client::check_code(response.topics[0].partitions[0].error_code, "topic " + topic_));
-  return response.topics[0].partitions[0].offset;
+  return client::list_offset(task, *connection_, {topic_, 0}, view_.epoch,
+                             protocol::ListOffsetsTimestamp::kLatest, false, limit(deadline));
 }
 
 Result<bool> TopicLeader::has_epoch_until(Task& task, int32_t epoch, Offset end,
@@ -70,59 +62,35 @@ Result<bool> TopicLeader::has_epoch_until(Task& task, int32_t epoch, Offset end,
   return partition.leader_epoch == epoch && partition.end_offset >= end;
 }
 
-Result<TopicLeader::Page> TopicLeader::fetch(Task& task, Offset from, Duration wait,
-                                             Instant deadline) const {
-  protocol::FetchRequest request;
-  request.max_wait_ms = static_cast<int32_t>(wait.ms());
-  request.min_bytes = 1;
-  request.max_bytes = kFetchBytes;
-  request.isolation_level = protocol::IsolationLevel::kReadCommitted;
-  auto& topic = request.topics.emplace_back();
-  topic.topic = topic_;
-  topic.topic_id = view_.topic_id;
-  auto& asked = topic.partitions.emplace_back();
-  asked.current_leader_epoch = view_.epoch;
-  asked.fetch_offset = from;
-  asked.partition_max_bytes = kFetchBytes;
-  const auto response = TRY(connection_->call(task, request, limit(deadline)));
-  TRY(client::check_code(response.error_code, "topic " + topic_));
-  if (response.responses.size() != 1 || response.responses[0].partitions.size() != 1)
-    return client::mismatched_response("Fetch");
-  const auto& partition = response.responses[0].partitions[0];
-  Page page{partition.records.flat(), {}, partition.log_start_offset, partition.last_stable_offset};
-  if (partition.error_code == ErrorCode::kOffsetOutOfRange && page.start > from) return page;
-  TRY(client::check_code(partition.error_code, "topic " + topic_));
-  std::multimap<Offset, ProducerId> aborted;
-  if (partition.aborted_transactions)
-    for (const auto& each : *partition.aborted_transactions)
-      aborted.emplace(each.first_offset, each.producer_id);
-  for (const auto& [first, producer] : aborted) page.aborted.push_back({producer, first});
-  return page;
+Result<client::Page> TopicLeader::fetch(Task& task, Offset from, Duration wait,
+                                        Instant deadline) const {
+  client::FetchQuery query(
+      {.max = kFetchBytes, .wait = wait, .min_bytes = 1, .committed_only = true});
+  query.add({{topic_, 0}, view_.topic_id, view_.epoch, from, kFetchBytes});
+  auto pages = query.pages(TRY(connection_->call(task, query.request(), limit(deadline))));
+  client::Page page = TRY(std::move(pages.front()));
+  if (page.state == client::Page::State::kThrottled) return client::throttled_error();
+  if (page.start > from) return page;
+  return client::in_range(std::move(page), {topic_, 0});
 }
 
 Result<TopicLeader::Settings> TopicLeader::settings(Task& task, Instant deadline) const {
-  protocol::DescribeConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = protocol::ConfigResourceType::kTopic;
-  resource.resource_name = topic_;
-  const auto response = TRY(connection_->call(task, request, limit(deadline)));
-  if (response.results.size() != 1) return client::mismatched_response("DescribeConfigs");
-  TRY(client::check_code(response.results[0].error_code, "topic " + topic_,
-                         response.results[0].error_message.value_or("")));
+  client::ConfigQuery query(protocol::ConfigResourceType::kTopic);
+  const auto response = TRY(connection_->call(task, query.add(topic_).request(), limit(deadline)));
+  const client::Configs configs = TRY(query.only(response));
   Settings settings;
   settings.least_id = response.first_schema_id;
   if (const auto& limits = response.schema_limits; limits.size() >= 3)
     settings.limits = {limits[0], limits[1], limits[2]};
-  for (const auto& config : response.results[0].configs) {
-    const std::string value = config.value.value_or("");
-    // The broker has checked that the value is "true" or "false", in any case.
-    if (config.name == kCheckOffsetsConfig)
-      settings.checks_offsets = value.find_first_of("tT") != std::string::npos;
-    if (config.name == "cleanup.policy" && value.contains("delete"))
-      settings.defect = fmt::format(
-          "topic {} has cleanup.policy={}, so retention can delete schemas; set it to compact",
-          topic_, value);
-  }
+  // The broker has checked that the value is "true" or "false", in any case.
+  settings.checks_offsets =
+      client::value_in(configs, kCheckOffsetsConfig).value_or("").find_first_of("tT") !=
+      std::string::npos;
+  if (const std::string policy = client::value_in(configs, "cleanup.policy").value_or("");
+      policy.contains("delete"))
+    settings.defect = fmt::format(
+        "topic {} has cleanup.policy={}, so retention can delete schemas; set it to compact",
+        topic_, policy);
   if (partitions_ != 1)
     settings.defect = fmt::format("topic {} has {} partitions, and a registry needs exactly one",
                                   topic_, partitions_);

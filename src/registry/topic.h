@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/consumer/fetched.h"
+#include "client/fetch_query.h"
 #include "client/metadata.h"
 #include "registry/usage.h"
 
@@ -31,15 +31,10 @@ class TopicLeader {
   /// Whether the log still has the records of `epoch` up to `end`.
   Result<bool> has_epoch_until(Task& task, int32_t epoch, Offset end, Instant deadline) const;
 
-  struct Page {
-    Slice batches;
-    std::vector<client::AbortedRange> aborted;
-    Offset start;       ///< The log start. If it lies after `from`, there are no batches.
-    Offset stable_end;  ///< The last stable offset.
-  };
-  /// Reads committed records, and waits at most `wait` for the first. Errors: also kOutOfRange if
-  /// `from` lies after the log's end.
-  Result<Page> fetch(Task& task, Offset from, Duration wait, Instant deadline) const;
+  /// Reads committed records, and waits at most `wait` for the first. If the log starts after
+  /// `from`, the page has no batches. Errors: also kOutOfRange if `from` lies after the log's end;
+  /// kBusy if the broker withholds the records.
+  Result<client::Page> fetch(Task& task, Offset from, Duration wait, Instant deadline) const;
 
   struct Settings {
     bool checks_offsets = false;

@@ -192,6 +192,33 @@ TEST(Banned, NothingReachesPastTheSeam) {
         << "no longer needed: " << e.path << ", " << e.ban << ": " << e.because;
 }
 
+TEST(Banned, ClientsShareTheirRequestsAndRetries) {
+  constexpr Ban kShared[] = {
+      {"Fetch", "FetchRequest aborted_transactions",
+       R"(\bFetchRequest\b|(\.|->)aborted_transactions\b)", "client/fetch_query.h"},
+      {"ListOffsets", "ListOffsetsRequest", R"(\bListOffsetsRequest\b)", "client/offset_query.h"},
+      {"DescribeConfigs", "DescribeConfigsRequest", R"(\bDescribeConfigsRequest\b)",
+       "client/config_query.h"},
+      {"Backoff", "Backoff backoff(", R"(\bBackoff\b|\bbackoff\(\))", "client/retry.h"}};
+  // This list may only become shorter. Its loops pace a fiber that never gives up.
+  std::set<std::string> exceptions{"Backoff in src/mirror/rounds/rounds.cc",
+                                   "Backoff in src/pipe/membership.cc",
+                                   "Backoff in src/pipe/pipe.cc", "Backoff in src/pipe/pipe.h"};
+  const std::regex clients("^src/(admin|cli|gateway|mirror|pipe|query|registry|tier)/");
+  for (const Ban& ban : kShared) {
+    const std::regex pattern(ban.pattern, std::regex::optimize);
+    size_t in_the_client = 0;
+    for (const auto& [path, file] : Tree::get().sources()) {
+      if (find_matches(file.code, pattern, ban.hints).empty()) continue;
+      if (path.starts_with("src/client/")) ++in_the_client;
+      if (std::regex_search(path, clients) && exceptions.erase(ban.name + (" in " + path)) == 0)
+        ADD_FAILURE() << path << " has its own " << ban.name << "; instead: " << ban.instead;
+    }
+    EXPECT_GT(in_the_client, 0U) << "the pattern for " << ban.name << " finds nothing";
+  }
+  EXPECT_EQ(exceptions, std::set<std::string>()) << "these exceptions are no longer needed";
+}
+
 TEST(Banned, EveryPatternFindsWhatItIsFor) {
   // At least one for each hint: a hint that is missing would hide what its pattern finds.
   const std::pair<const char*, std::vector<const char*>> samples[] = {

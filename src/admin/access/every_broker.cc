@@ -6,6 +6,7 @@
 #include <map>
 
 #include "client/admin/cluster_admin.h"
+#include "client/retry.h"
 #include "protocol/messages/describe_cluster.h"
 
 namespace taffrail::admin {
@@ -17,17 +18,19 @@ constexpr Duration kFencedBrokerTimeout = 2_s;
 Result<bool> await_broker(Task& task, Runtime& runtime, const RegisteredBroker& broker,
                           const AwaitedChange& change, Instant deadline) {
   if (broker.fenced) deadline = std::min(deadline, runtime.now() + kFencedBrokerTimeout);
-  client::Backoff pause(runtime, 20_ms, 500_ms);
   bool has_answered = false;
-  for (;;) {
-    const Result<bool> applied = change.is_applied(task, broker.view, deadline);
-    if (applied && *applied) return true;
-    has_answered = has_answered || applied.has_value();
-    const Instant next = runtime.now() + pause.next();
-    if (next >= deadline || (!applied && applied.error().code == Errc::kRefused))
-      return has_answered ? false : applied;
-    TRY(runtime.sleep_until(task, next));
-  }
+  const auto ask = [&]() -> Result<> {
+    const bool is_applied = TRY(change.is_applied(task, broker.view, deadline));
+    has_answered = true;
+    if (is_applied) return {};
+    return fail(Errc::kUnavailable);
+  };
+  const Result<> applied =
+      client::retry_if(task, runtime, {20_ms, 500_ms}, deadline, ask,
+                       [](const Error& error) { return error.code != Errc::kRefused; });
+  if (applied || (has_answered && applied.error().code != Errc::kCancelled))
+    return applied.has_value();
+  return std::unexpected(applied.error());
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 #include "base/printable.h"
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
-#include "protocol/messages/describe_configs.h"
+#include "client/config_query.h"
 
 namespace taffrail::admin {
 namespace {
@@ -119,33 +119,29 @@ void check_required_replicas(Task& task, client::Cluster& cluster,
                              const std::vector<client::TopicView>& topics, Instant deadline,
                              Findings& findings) {
   constexpr const char* kConfig = "min.insync.replicas";
-  std::map<std::string, size_t> replicas;
-  protocol::DescribeConfigsRequest request;
+  std::vector<std::pair<std::string, size_t>> replicas;
+  client::ConfigQuery query(protocol::ConfigResourceType::kTopic,
+                            std::vector<std::string>{kConfig});
   for (const client::TopicView& topic : topics) {
     size_t fewest = SIZE_MAX;
     for (const client::PartitionView& p : topic.partitions)
       fewest = std::min(fewest, p.replicas.size());
     if (fewest < kTolerantSize) continue;
-    replicas[topic.name] = fewest;
-    auto& resource = request.resources.emplace_back();
-    resource.resource_type = protocol::ConfigResourceType::kTopic;
-    resource.resource_name = topic.name;
-    resource.configuration_keys.emplace().emplace_back(kConfig);
+    replicas.emplace_back(topic.name, fewest);
+    query.add(topic.name);
   }
   if (replicas.empty()) return;
-  const auto answer = cluster.call_any(task, request, deadline);
+  const auto answer = cluster.call_any(task, query.request(), deadline);
   if (!answer) return findings.note("not checked", kConfig, printable(answer.error().text()));
-  for (const auto& result : answer->results)
-    for (const auto& config : result.configs) {
-      if (config.name != kConfig || !config.value) continue;
-      const size_t required = parse_java_number<size_t>(trimmed(*config.value)).value_or(0);
-      if (const auto has = replicas.find(result.resource_name);
-          has != replicas.end() && required >= has->second)
-        note_about_topic("all replicas required", has->first,
-                         "min.insync.replicas is not below the number of replicas, so one stopped "
-                         "broker ends writes with acks=all. Lower it, or add replicas",
-                         findings);
-    }
+  const std::vector<Result<client::Configs>> all = query.configs(*answer);
+  for (size_t i = 0; i < all.size(); ++i) {
+    const std::string value = all[i] ? client::value_in(*all[i], kConfig).value_or("") : "";
+    if (parse_java_number<size_t>(trimmed(value)).value_or(0) >= replicas[i].second)
+      note_about_topic("all replicas required", replicas[i].first,
+                       "min.insync.replicas is not below the number of replicas, so one stopped "
+                       "broker ends writes with acks=all. Lower it, or add replicas",
+                       findings);
+  }
 }
 
 }  // namespace taffrail::admin

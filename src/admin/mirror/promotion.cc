@@ -11,9 +11,9 @@
 #include "admin/inquiry.h"
 #include "admin/mirror/site.h"
 #include "base/text/strings.h"
+#include "client/config_query.h"
 #include "controller/image/rewinds.h"
 #include "controller/mirror/filters.h"
-#include "protocol/messages/describe_configs.h"
 #include "registry/adopt.h"
 #include "registry/follower.h"
 #include "security/identity.h"
@@ -361,14 +361,13 @@ class Promoter {
     client::Cluster& cluster = here_.cluster();
     const std::string topic(security::kSchemasTopic);
     registry::Follower follower(cluster.runtime(), topic);
-    protocol::DescribeConfigsRequest request;
-    request.resources.emplace_back().resource_type = protocol::ConfigResourceType::kTopic;
-    request.resources.back().resource_name = topic;
+    client::ConfigQuery query(protocol::ConfigResourceType::kTopic);
+    query.add(topic);
     int32_t used = 0;
     const auto read = [&](Instant until) -> Result<> {
       if (has_schemas) TRY(follower.catch_up(task, cluster, until));
       if (has_schemas && !follower.topic_id()) return fail(Errc::kNotFound, "topic " + topic);
-      used = TRY(cluster.call_any(task, request, until)).first_schema_id;
+      used = TRY(cluster.call_any(task, query.request(), until)).first_schema_id;
       return {};
     };
     TRY(here_.await(task, [&]() -> Result<std::string> {

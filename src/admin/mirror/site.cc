@@ -6,47 +6,27 @@
 
 #include "admin/inquiry.h"
 #include "admin/private_request.h"
+#include "admin/survey.h"
 #include "base/text/strings.h"
 #include "controller/image/rewinds.h"
 #include "regex/regex.h"
 
 namespace taffrail::admin {
-namespace {
 
-Result<MirrorReply> ask_once_about_mirrors(Task& task, client::Cluster& cluster,
-                                           MirrorRequest request, Instant deadline,
-                                           std::optional<BrokerId> broker) {
+Result<MirrorReply> ask_about_mirrors(Task& task, client::Cluster& cluster, MirrorRequest request,
+                                      Instant deadline, std::optional<BrokerId> broker) {
   constexpr int64_t kReportedPartitionsMax = 1'000'000;
   constexpr PrivateRequest<MirrorRequest, MirrorReply> kAboutMirrors{
       protocol::kMirrorTag, encode_mirror_request, decode_mirror_reply, "mirrors",
       "the cluster has no mirrors; they need Taffrail 0.5 or later"};
-  MirrorReply reply = TRY(kAboutMirrors.ask(task, cluster, std::move(request), deadline, broker));
+  MirrorReply reply =
+      TRY(broker ? kAboutMirrors.ask(task, cluster, std::move(request), deadline, broker)
+                 : kAboutMirrors.ask_any(task, cluster, request, deadline));
   int64_t partitions = 0;
   for (const MirrorTopic& topic : reply.topics) partitions += std::max(topic.partitions, 0);
   if (partitions > kReportedPartitionsMax)
     return fail(Errc::kTooLarge, "the mirrors have more than a million partitions");
   return reply;
-}
-
-}  // namespace
-
-Result<MirrorReply> ask_about_mirrors(Task& task, client::Cluster& cluster, MirrorRequest request,
-                                      Instant deadline, std::optional<BrokerId> broker) {
-  if (broker) return ask_once_about_mirrors(task, cluster, std::move(request), deadline, broker);
-  Runtime& runtime = cluster.runtime();
-  for (client::Backoff pause = cluster.backoff();;) {
-    Result<MirrorReply> reply = ask_once_about_mirrors(task, cluster, request, deadline, broker);
-    const auto& brokers = cluster.brokers();
-    if (reply && broker && brokers.contains(*broker)) cluster.prefer(brokers.at(*broker).at);
-    if (reply || !is_temporary(reply.error())) return reply;
-    const Instant next = runtime.now() + pause.next();
-    if (next >= deadline) return reply;
-    TRY(runtime.sleep_until(task, next));
-    // The connected broker may be cut off from the others, so each gets its turn.
-    if (!broker) (void)cluster.refresh(task, {}, std::min(deadline, runtime.now() + 2_s));
-    const auto other = brokers.upper_bound(broker.value_or(kNoBroker));
-    broker = other == brokers.end() ? std::nullopt : std::optional(other->first);
-  }
 }
 
 void MirrorSite::say(Task& task, const std::string& sentence) const {
@@ -66,15 +46,12 @@ Result<MirrorReply> MirrorSite::list(Task& task, const std::string& mirror) cons
   return ask(task, {.action = MirrorRequest::Action::kList, .mirror = mirror, .timeout_ms = 4000});
 }
 
-// A broker catches up before it lists the mirrors, but answers Metadata from what it has.
 Result<std::vector<client::TopicView>> MirrorSite::list_topics(Task& task) const {
   std::vector<client::TopicView> topics;
   TRY(await(task, [&]() -> Result<std::string> {
-    const auto chosen = TRY(cluster_.connect_any(task, deadline_));
-    cluster_.prefer(chosen->peer());
-    TRY(list(task));
+    const auto chosen = TRY(choose_current_broker(task, cluster_, deadline_));
     topics = TRY(cluster_.list_topics(task, deadline_));
-    if (TRY(cluster_.connect_any(task, deadline_)) == chosen) return "";
+    if (chosen->is_open()) return "";
     return "no broker with current metadata has listed the topics";
   }));
   return topics;

@@ -40,25 +40,7 @@ Result<> await_restored_topics(Task& task, client::Cluster& cluster, const TierR
 
 Result<TierReply> ask_tiers(Task& task, client::Cluster& cluster, const TierRequest& request,
                             Instant deadline) {
-  Runtime& runtime = cluster.runtime();
-  std::optional<BrokerId> broker;
-  std::optional<Error> reason;
-  for (client::Backoff pause = cluster.backoff();;) {
-    const bool has_time = runtime.now() + 2_s < deadline;
-    Result<TierReply> reply = kAboutTiers.ask(task, cluster, request, deadline, broker);
-    const auto& brokers = cluster.brokers();
-    if (reply && broker && brokers.contains(*broker)) cluster.prefer(brokers.at(*broker).at);
-    if (reply || !is_temporary(reply.error())) return reply;
-    // An attempt that the deadline cuts short says less than the one before it.
-    if (has_time || !reason) reason = reply.error();
-    const Instant next = runtime.now() + pause.next();
-    if (next >= deadline) return std::unexpected(*reason);
-    TRY(runtime.sleep_until(task, next));
-    // The connected broker may be cut off from the others, so each gets its turn.
-    if (!broker) (void)cluster.refresh(task, {}, std::min(deadline, runtime.now() + 2_s));
-    const auto other = brokers.upper_bound(broker.value_or(kNoBroker));
-    broker = other == brokers.end() ? std::nullopt : std::optional(other->first);
-  }
+  return kAboutTiers.ask_any(task, cluster, request, deadline);
 }
 
 Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool keeps,

@@ -132,7 +132,7 @@ Result<ExitCode> export_file(Task& task, Session& session, const ExportOptions& 
       task, session, needs, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         TRY(cluster.refresh(task, {}, deadline));
         // An operator may want to save what is left of a cluster without a majority.
-        if (const Result<> chosen = admin::choose_current_broker(task, cluster, deadline); !chosen)
+        if (const auto chosen = admin::choose_current_broker(task, cluster, deadline); !chosen)
           TRY(session.out.note(task,
                                "warning: the export may be outdated: " + chosen.error().message));
         if (options.sections.empty()) TRY(refuse_partial_view(task, cluster));

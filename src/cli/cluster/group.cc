@@ -42,28 +42,27 @@ Result<admin::GroupLag> measure_group(Task& task, client::Cluster& cluster, cons
   const auto lacks_leader = [](const admin::PartitionLag& p) {
     return !p.log && admin::is_temporary(p.log.error());
   };
-  for (client::Backoff pause = cluster.backoff();;) {
-    const BrokerId coordinator =
-        TRY(client::GroupAdmin(cluster).describe(task, name, deadline)).coordinator;
-    admin::Inquiry inquiry(cluster, Instant::never(), kRequestTime);
-    auto groups = admin::read_groups(task, inquiry, {{name, "", "", "", coordinator}});
-    admin::GroupLag& group = groups.front();
-    admin::measure_offsets(task, inquiry, groups);
-    const Result<> known =
-        group.description ? group.offsets : std::unexpected(group.description.error());
-    const Instant next = cluster.runtime().now() + pause.next();
-    if (!known && (!admin::is_temporary(known.error()) || next >= deadline))
-      return std::unexpected(known.error());
-    if (known && (explains || next + 1_s >= deadline ||
-                  std::ranges::none_of(group.partitions, lacks_leader))) {
-      if (explains) admin::measure_times(task, inquiry, groups);
-      admin::MemberSightings sightings;
-      if (explains) admin::find_stalls(task, inquiry, groups, sightings);
-      if (task.cancelled()) return fail(Errc::kCancelled, "interrupted");
-      return std::move(group);
-    }
-    TRY(cluster.runtime().sleep_until(task, next));
-  }
+  return client::retry(
+      task, cluster, client::Repeat::kAtLeastOnce, deadline, [&]() -> Result<admin::GroupLag> {
+        const BrokerId coordinator =
+            TRY(client::GroupAdmin(cluster).describe(task, name, deadline)).coordinator;
+        admin::Inquiry inquiry(cluster, Instant::never(), kRequestTime);
+        auto groups = admin::read_groups(task, inquiry, {{name, "", "", "", coordinator}});
+        admin::GroupLag& group = groups.front();
+        admin::measure_offsets(task, inquiry, groups);
+        if (!group.description) return std::unexpected(group.description.error());
+        if (!group.offsets) return std::unexpected(group.offsets.error());
+        // The last attempt reports what it has.
+        const bool has_time =
+            cluster.runtime().now() + cluster.options().backoff_max + 500_ms < deadline;
+        if (!explains && has_time && std::ranges::any_of(group.partitions, lacks_leader))
+          return fail(Errc::kNotLeader, "a partition of the group has no leader");
+        if (explains) admin::measure_times(task, inquiry, groups);
+        admin::MemberSightings sightings;
+        if (explains) admin::find_stalls(task, inquiry, groups, sightings);
+        if (task.cancelled()) return fail(Errc::kCancelled, "interrupted");
+        return std::move(group);
+      });
 }
 
 // The lag of the whole group, and why it stands still.

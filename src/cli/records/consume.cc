@@ -23,6 +23,7 @@
 #include "client/consumer/consumer.h"
 #include "client/consumer/group_member.h"
 #include "client/consumer/topic_watch.h"
+#include "client/fetch_query.h"
 
 namespace taffrail::cli {
 namespace {
@@ -232,29 +233,23 @@ class Obstacles {
   Result<std::string> ask(Task& task, const client::TopicPartition& at, Offset from,
                           Instant deadline) {
     const client::LeaderView leader = TRY(cluster_.leader(task, at, deadline));
-    protocol::FetchRequest request;
-    auto& topic = request.topics.emplace_back();
-    topic.topic = at.topic;
-    topic.topic_id = leader.topic_id;
-    auto& part = topic.partitions.emplace_back();
-    part.partition = at.partition;
-    part.fetch_offset = from;
-    part.partition_max_bytes = 1;
-    const auto answer = TRY(cluster_.call(task, leader.broker, request, deadline));
-    for (const auto& of_topic : answer.responses)
-      for (const auto& p : of_topic.partitions) {
-        if (p.error_code == protocol::ErrorCode::kKafkaStorageError)
-          return fmt::format(
-              "waiting for {}: its leader cannot read offset {} from its disk or the bucket; run "
-              "`taffrail cluster health`",
-              at.text(), from.value);
-        if (p.error_code == protocol::ErrorCode::kNotLeaderOrFollower)
-          return fmt::format("waiting for {}: its leader is changing, or it is being restored",
-                             at.text());
-        // An open transaction is no obstacle.
-        if (p.error_code == protocol::ErrorCode::kNone && p.last_stable_offset <= from)
-          return std::string();
-      }
+    client::FetchQuery query({});
+    query.add({.at = at, .topic_id = leader.topic_id, .offset = from, .max = 1});
+    const Result<client::Page> page = client::in_range(
+        query.pages(TRY(cluster_.call(task, leader.broker, query.request(), deadline))).front(),
+        at);
+    const auto code = page ? protocol::ErrorCode::kNone : client::kafka_code(page.error());
+    if (code == protocol::ErrorCode::kKafkaStorageError)
+      return fmt::format(
+          "waiting for {}: its leader cannot read offset {} from its disk or the bucket; run "
+          "`taffrail cluster health`",
+          at.text(), from.value);
+    if (code == protocol::ErrorCode::kNotLeaderOrFollower)
+      return fmt::format("waiting for {}: its leader is changing, or it is being restored",
+                         at.text());
+    // An open transaction is no obstacle.
+    if (page && page->state != client::Page::State::kThrottled && page->stable <= from)
+      return std::string();
     return fail(Errc::kBusy);
   }
 

@@ -3,27 +3,25 @@
 #include <algorithm>
 
 #include "client/admin/admin_calls.h"
+#include "client/admin/config_admin.h"
+#include "client/offset_query.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/describe_cluster.h"
-#include "protocol/messages/describe_configs.h"
 #include "protocol/messages/elect_leaders.h"
-#include "protocol/messages/list_offsets.h"
 
 namespace taffrail::client {
 
-using calls::again;
 using calls::alteration;
 using calls::timeout_ms;
-using calls::until_settled;
 using calls::verdict;
 using protocol::ErrorCode;
 
 Result<> Admin::move_partition(Task& task, const TopicPartition& of,
                                const std::optional<std::vector<BrokerId>>& to, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     protocol::AlterPartitionReassignmentsRequest request;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
     request.topics.push_back({of.topic, {{of.partition, to, {}}}, {}});
@@ -65,7 +63,7 @@ Result<> Admin::elect(Task& task, const TopicPartition& of, int8_t type, Instant
 }
 
 Result<CreatedTopic> Admin::create_topic(Task& task, const NewTopic& topic, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<CreatedTopic> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<CreatedTopic> {
     protocol::CreateTopicsRequest request;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
     request.validate_only = topic.validate_only;
@@ -95,7 +93,7 @@ Result<> Admin::delete_topic(Task& task, const std::string& name, Instant deadli
 
 Result<int64_t> Admin::remove_topic(Task& task, const std::string& name, bool purge,
                                     Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<int64_t> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<int64_t> {
     const auto connection = TRY(cluster_.connect_any(task, deadline));
     const int16_t version = TRY(connection->version_of(protocol::ApiKey::kDeleteTopics));
     protocol::DeleteTopicsRequest request{.purge = purge, .include_trash = true};
@@ -113,7 +111,7 @@ Result<int64_t> Admin::remove_topic(Task& task, const std::string& name, bool pu
 
 Result<> Admin::grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline,
                            const std::optional<ReplicaLists>& replicas, bool validate_only) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     protocol::CreatePartitionsRequest request;
     request.validate_only = validate_only;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
@@ -133,7 +131,7 @@ Result<> Admin::grow_topic(Task& task, const std::string& name, int32_t count, I
 Result<> Admin::alter_topic(Task& task, const std::string& name,
                             const std::map<std::string, std::optional<std::string>>& changes,
                             Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     const auto answer = TRY(cluster_.call_any(
         task, alteration(protocol::ConfigResourceType::kTopic, name, changes), deadline));
     if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
@@ -143,24 +141,12 @@ Result<> Admin::alter_topic(Task& task, const std::string& name,
 
 Result<std::vector<ConfigEntry>> Admin::describe_topic(Task& task, const std::string& name,
                                                        Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<ConfigEntry>> {
-    protocol::DescribeConfigsRequest request;
-    auto& resource = request.resources.emplace_back();
-    resource.resource_type = protocol::ConfigResourceType::kTopic;
-    resource.resource_name = name;
-    const auto answer = TRY(cluster_.call_any(task, request, deadline));
-    if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
-    TRY(verdict(answer.results[0], "topic " + name));
-    std::vector<ConfigEntry> entries;
-    for (const auto& c : answer.results[0].configs)
-      entries.push_back({c.name, c.value, c.config_source, c.read_only, c.is_sensitive});
-    std::ranges::sort(entries, {}, &ConfigEntry::name);
-    return entries;
-  });
+  return ConfigAdmin(cluster_).entries(task, {protocol::ConfigResourceType::kTopic, name},
+                                       deadline);
 }
 
 Result<ClusterView> Admin::describe_cluster(Task& task, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<ClusterView> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<ClusterView> {
     const auto answer = TRY(cluster_.call_any(task, protocol::DescribeClusterRequest(), deadline));
     TRY(verdict(answer, "DescribeCluster"));
     ClusterView view{answer.cluster_id, answer.controller_id, {}};
@@ -174,28 +160,17 @@ Result<ClusterView> Admin::describe_cluster(Task& task, Instant deadline) {
 // One partition may stand in a request once, so begin and end are two questions.
 Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t what,
                                   Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<Offset> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<Offset> {
     const LeaderView leader = TRY(cluster_.leader(task, of, deadline));
-    protocol::ListOffsetsRequest request;
-    request.isolation_level = isolation_;
-    auto& topic = request.topics.emplace_back();
-    topic.name = of.topic;
-    auto& part = topic.partitions.emplace_back();
-    part.partition_index = of.partition;
-    part.current_leader_epoch = leader.epoch;
-    part.timestamp = what;
-    const auto answer = cluster_.call(task, leader.broker, request, deadline);
+    const auto connection = cluster_.connect(task, leader.broker, deadline);
+    const Result<Offset> found =
+        connection ? list_offset(task, **connection, of, leader.epoch, what,
+                                 isolation_ == protocol::IsolationLevel::kReadCommitted, deadline)
+                   : std::unexpected(connection.error());
+    if (found) return found;
     // A broker that cannot be reached may not lead any more: the others know.
-    if (!answer) {
-      cluster_.forget_leader(of, leader.epoch);
-      return fail(again(answer.error().code), answer.error());
-    }
-    if (answer->topics.size() != 1 || answer->topics[0].partitions.size() != 1)
-      return mismatched_response("ListOffsets");
-    const auto& found = answer->topics[0].partitions[0];
-    if (found.error_code == ErrorCode::kNone) return found.offset;
     cluster_.forget_leader(of, leader.epoch);
-    return retriable_error(found.error_code, of.text());
+    return as_retriable(found.error());
   });
 }
 

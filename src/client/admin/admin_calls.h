@@ -1,4 +1,4 @@
-// How the admin calls build their requests, and when they repeat them.
+// How the admin calls build their requests.
 #pragma once
 
 #include <fmt/core.h>
@@ -9,6 +9,7 @@
 #include <string>
 
 #include "client/metadata.h"
+#include "client/retry.h"
 #include "protocol/messages/incremental_alter_configs.h"
 
 namespace taffrail::client::calls {
@@ -41,43 +42,20 @@ inline protocol::IncrementalAlterConfigsRequest alteration(
   return request;
 }
 
-inline bool is_unsettled(Errc code) {
-  return code == Errc::kUnavailable || code == Errc::kNotLeader;
-}
-
-// Repeats `attempt` while it fails with a retriable error.
-template <class Attempt>
-auto until_settled(Task& task, Cluster& cluster, Instant deadline, Attempt attempt,
-                   bool (*is_retriable)(Errc) = is_unsettled) -> decltype(attempt()) {
-  Backoff pause = cluster.backoff();
-  for (;;) {
-    auto result = attempt();
-    if (result) return result;
-    const Instant next = cluster.runtime().now() + pause.next();
-    if (!is_retriable(result.error().code) || next >= deadline) return result;
-    TRY(cluster.runtime().sleep_until(task, next));
-  }
-}
-
-// As until_settled(), for a change that needs the newest format level. A new cluster raises its
+// As retry(), for a change that needs the newest format level. A new cluster raises its
 // level moments after its start, and reports UNSUPPORTED_VERSION until then.
 template <class Attempt>
 auto until_level_allows(Task& task, Cluster& cluster, Instant deadline, Attempt attempt)
     -> decltype(attempt()) {
   const Instant give_up = std::min(deadline, cluster.runtime().now() + 5_s);
   for (;;) {
-    auto result = until_settled(task, cluster, deadline, attempt);
+    auto result = retry(task, cluster, Repeat::kAtMostOnce, deadline, attempt);
     const Instant next = cluster.runtime().now() + 200_ms;
     if (result || kafka_code(result.error()) != protocol::ErrorCode::kUnsupportedVersion ||
         next >= give_up)
       return result;
     TRY(cluster.runtime().sleep_until(task, next));
   }
-}
-
-// A read-only request may be retried whenever it got no response.
-inline Errc again(Errc code) {
-  return code == Errc::kTimedOut || code == Errc::kClosed ? Errc::kUnavailable : code;
 }
 
 }  // namespace taffrail::client::calls

@@ -15,17 +15,18 @@ constexpr size_t kTopicsOfRequest = 1000;
 }  // namespace
 
 Result<protocol::BalancingStatus> BalanceAdmin::ask(Task& task, bool with_plan, Instant deadline) {
-  return calls::until_settled(task, cluster_, deadline, [&]() -> Result<protocol::BalancingStatus> {
-    protocol::ListPartitionReassignmentsRequest request;
-    request.topics.emplace();
-    request.include_excluded = true;
-    request.include_plan = with_plan;
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
-    auto answer = connection->call(task, request, deadline);
-    if (!answer) return fail(calls::again(answer.error().code), answer.error());
-    TRY(calls::verdict(*answer, "the balancer"));
-    return std::move(answer->balancing);
-  });
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+               [&]() -> Result<protocol::BalancingStatus> {
+                 protocol::ListPartitionReassignmentsRequest request;
+                 request.topics.emplace();
+                 request.include_excluded = true;
+                 request.include_plan = with_plan;
+                 const auto connection = TRY(cluster_.connect_any(task, deadline));
+                 auto answer = connection->call(task, request, deadline);
+                 if (!answer) return as_retriable(answer.error());
+                 TRY(calls::verdict(*answer, "the balancer"));
+                 return std::move(answer->balancing);
+               });
 }
 
 Result<protocol::BalancingStatus> BalanceAdmin::describe(Task& task, Instant deadline) {
@@ -74,7 +75,7 @@ Result<> BalanceAdmin::set_included(Task& task, const std::vector<std::string>& 
       request.resources.push_back(calls::alteration(protocol::ConfigResourceType::kTopic, *next,
                                                     {{kBalanceKey, included ? "true" : "false"}})
                                       .resources.front());
-    TRY(calls::until_settled(task, cluster_, deadline, [&]() -> Result<> {
+    TRY(retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
       const auto answer = TRY(cluster_.call_any(task, request, deadline));
       if (answer.responses.size() != request.resources.size())
         return mismatched_response("IncrementalAlterConfigs");

@@ -4,19 +4,17 @@
 #include <tuple>
 
 #include "client/admin/admin_calls.h"
+#include "client/admin/config_admin.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/describe_cluster.h"
-#include "protocol/messages/describe_configs.h"
 #include "protocol/messages/describe_log_dirs.h"
 #include "protocol/messages/describe_quorum.h"
 #include "protocol/messages/unregister_broker.h"
 
 namespace taffrail::client {
 
-using calls::again;
 using calls::alteration;
 using calls::timeout_ms;
-using calls::until_settled;
 using calls::verdict;
 using protocol::ErrorCode;
 
@@ -46,7 +44,7 @@ Result<protocol::DescribeClusterResponse> ClusterAdmin::contacts(Task& task,
     TRY(verdict(answer, "DescribeCluster"));
     return answer;
   };
-  return broker ? ask() : until_settled(task, cluster_, deadline, ask);
+  return broker ? ask() : retry(task, cluster_, Repeat::kAtMostOnce, deadline, ask);
 }
 
 Result<std::vector<BrokerHealth>> ClusterAdmin::brokers(Task& task, Instant deadline) {
@@ -81,16 +79,17 @@ Result<> ClusterAdmin::add_details(Task& task, std::vector<BrokerHealth>& broker
 
 Result<protocol::DescribeQuorumResponse> ClusterAdmin::describe_quorum(Task& task,
                                                                        Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<protocol::DescribeQuorumResponse> {
-    protocol::DescribeQuorumRequest request;
-    request.topics.push_back({kMetadataTopic, {{0, {}}}, {}});
-    auto answer = TRY(cluster_.call_any(task, request, deadline));
-    TRY(verdict(answer, "the cluster's metadata"));
-    if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
-      return mismatched_response("DescribeQuorum");
-    TRY(verdict(answer.topics[0].partitions[0], "the cluster's metadata"));
-    return answer;
-  });
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+               [&]() -> Result<protocol::DescribeQuorumResponse> {
+                 protocol::DescribeQuorumRequest request;
+                 request.topics.push_back({kMetadataTopic, {{0, {}}}, {}});
+                 auto answer = TRY(cluster_.call_any(task, request, deadline));
+                 TRY(verdict(answer, "the cluster's metadata"));
+                 if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
+                   return mismatched_response("DescribeQuorum");
+                 TRY(verdict(answer.topics[0].partitions[0], "the cluster's metadata"));
+                 return answer;
+               });
 }
 
 Result<MetadataQuorum> ClusterAdmin::quorum(Task& task, Instant deadline) {
@@ -110,25 +109,12 @@ Result<MetadataQuorum> ClusterAdmin::quorum(Task& task, Instant deadline) {
 
 Result<std::vector<ConfigEntry>> ClusterAdmin::configs(Task& task, std::optional<BrokerId> broker,
                                                        Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<ConfigEntry>> {
-    protocol::DescribeConfigsRequest request;
-    auto& resource = request.resources.emplace_back();
-    resource.resource_type = protocol::ConfigResourceType::kBroker;
-    resource.resource_name = name_of(broker);
-    if (broker && !cluster_.brokers().contains(*broker)) TRY(cluster_.refresh(task, {}, deadline));
-    const auto answer = TRY(cluster_.call(task, broker, request, deadline));
-    if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
-    TRY(verdict(answer.results[0], shown(broker)));
-    std::vector<ConfigEntry> entries;
-    for (const auto& c : answer.results[0].configs)
-      entries.push_back({c.name, c.value, c.config_source, c.read_only, c.is_sensitive});
-    std::ranges::sort(entries, {}, &ConfigEntry::name);
-    return entries;
-  });
+  return ConfigAdmin(cluster_).entries(
+      task, {protocol::ConfigResourceType::kBroker, name_of(broker)}, deadline);
 }
 
 Result<> ClusterAdmin::add_disk_details(Task& task, BrokerHealth& health, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     protocol::DescribeLogDirsRequest request;
     request.topics.emplace();
     if (!cluster_.brokers().contains(health.broker.id)) TRY(cluster_.refresh(task, {}, deadline));
@@ -169,7 +155,7 @@ Result<> ClusterAdmin::add_disk_details(Task& task, BrokerHealth& health, Instan
 Result<> ClusterAdmin::alter_configs(
     Task& task, std::optional<BrokerId> broker,
     const std::map<std::string, std::optional<std::string>>& changes, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     const auto answer = TRY(cluster_.call_any(
         task, alteration(protocol::ConfigResourceType::kBroker, name_of(broker), changes),
         deadline));
@@ -181,7 +167,7 @@ Result<> ClusterAdmin::alter_configs(
 }
 
 Result<> ClusterAdmin::unregister(Task& task, BrokerId broker, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     const auto answer =
         TRY(cluster_.call_any(task, protocol::UnregisterBrokerRequest{broker, {}}, deadline));
     if (answer.error_code == ErrorCode::kBrokerIdNotRegistered)
@@ -209,12 +195,12 @@ Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset b
   // The offset belongs to the topic that the caller knows, and not to a later one of that name.
   const TopicView* known = cluster_.find_topic(of.topic);
   const TopicId id = known == nullptr ? TopicId{} : known->id;
-  return until_settled(task, cluster_, deadline, [&]() -> Result<Offset> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<Offset> {
     const LeaderView leader = TRY(cluster_.leader(task, of, deadline));
     const auto connected = cluster_.connect(task, leader.broker, deadline);
     if (!connected) {
       cluster_.forget_leader(of, leader.epoch);
-      return fail(again(connected.error().code), connected.error());
+      return as_retriable(connected.error());
     }
     protocol::DeleteRecordsRequest request;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);

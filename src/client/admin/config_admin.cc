@@ -7,7 +7,6 @@
 namespace taffrail::client {
 
 using calls::alteration;
-using calls::until_settled;
 using calls::verdict;
 using protocol::ConfigResourceType;
 
@@ -24,22 +23,26 @@ Result<std::shared_ptr<KafkaConnection>> ConfigAdmin::connection_for(Task& task,
   return cluster_.connect(task, BrokerId(id), deadline);
 }
 
-Result<std::vector<protocol::DescribeConfigsResponse::Config>> ConfigAdmin::describe(
-    Task& task, const ConfigResource& of, Instant deadline) {
-  using Configs = std::vector<protocol::DescribeConfigsResponse::Config>;
-  return until_settled(task, cluster_, deadline, [&]() -> Result<Configs> {
-    protocol::DescribeConfigsRequest request;
-    request.include_synonyms = true;
-    request.resources.push_back({of.type, of.name, std::nullopt, {}});
+Result<Configs> ConfigAdmin::read(Task& task, const ConfigResource& of, ConfigQuery::Detail detail,
+                                  Instant deadline) {
+  ConfigQuery query(of.type, std::nullopt, detail);
+  query.add(of.name);
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<Configs> {
     const auto connection = TRY(connection_for(task, of, deadline));
-    auto answer = TRY(connection->call(task, request, deadline));
-    if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
-    TRY(verdict(answer.results[0], of.name));
-    Configs configs = std::move(answer.results[0].configs);
-    std::sort(configs.begin(), configs.end(),
-              [](const auto& a, const auto& b) { return a.name < b.name; });
-    return configs;
+    return query.only(TRY(connection->call(task, query.request(), deadline)));
   });
+}
+
+Result<Configs> ConfigAdmin::describe(Task& task, const ConfigResource& of, Instant deadline) {
+  return read(task, of, ConfigQuery::Detail::kSynonyms, deadline);
+}
+
+Result<std::vector<ConfigEntry>> ConfigAdmin::entries(Task& task, const ConfigResource& of,
+                                                      Instant deadline) {
+  std::vector<ConfigEntry> all;
+  for (const auto& c : TRY(read(task, of, ConfigQuery::Detail::kValues, deadline)))
+    all.push_back({c.name, c.value, c.config_source, c.read_only, c.is_sensitive});
+  return all;
 }
 
 Result<> ConfigAdmin::alter(Task& task, const ConfigResource& of,
@@ -47,7 +50,7 @@ Result<> ConfigAdmin::alter(Task& task, const ConfigResource& of,
                             Instant deadline, bool validate_only) {
   auto request = alteration(of.type, of.name, changes);
   request.validate_only = validate_only;
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     const auto connection = TRY(connection_for(task, of, deadline));
     const auto answer = TRY(connection->call(task, request, deadline));
     if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
@@ -57,32 +60,34 @@ Result<> ConfigAdmin::alter(Task& task, const ConfigResource& of,
 
 Result<std::vector<std::string>> ConfigAdmin::names(Task& task, ConfigResourceType type,
                                                     Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<std::string>> {
-    protocol::ListConfigResourcesRequest request;
-    request.resource_types = {type};
-    const auto answer = TRY(cluster_.call_any(task, request, deadline));
-    TRY(check_code(answer.error_code, "ListConfigResources"));
-    std::vector<std::string> names;
-    for (const auto& resource : answer.config_resources)
-      if (resource.resource_type == type) names.push_back(resource.resource_name);
-    std::sort(names.begin(), names.end());
-    return names;
-  });
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+               [&]() -> Result<std::vector<std::string>> {
+                 protocol::ListConfigResourcesRequest request;
+                 request.resource_types = {type};
+                 const auto answer = TRY(cluster_.call_any(task, request, deadline));
+                 TRY(check_code(answer.error_code, "ListConfigResources"));
+                 std::vector<std::string> names;
+                 for (const auto& resource : answer.config_resources)
+                   if (resource.resource_type == type) names.push_back(resource.resource_name);
+                 std::sort(names.begin(), names.end());
+                 return names;
+               });
 }
 
 Result<std::vector<ConfigAdmin::QuotaEntry>> ConfigAdmin::quotas(Task& task,
                                                                  const QuotaFilter& filter,
                                                                  Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<QuotaEntry>> {
-    auto answer = TRY(cluster_.call_any(task, filter, deadline));
-    TRY(verdict(answer, "quotas"));
-    return std::move(answer.entries).value_or(std::vector<QuotaEntry>());
-  });
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+               [&]() -> Result<std::vector<QuotaEntry>> {
+                 auto answer = TRY(cluster_.call_any(task, filter, deadline));
+                 TRY(verdict(answer, "quotas"));
+                 return std::move(answer.entries).value_or(std::vector<QuotaEntry>());
+               });
 }
 
 Result<> ConfigAdmin::alter_quotas(Task& task, const QuotaChange& change, Instant deadline,
                                    bool validate_only) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
     protocol::AlterClientQuotasRequest request;
     request.entries.push_back(change);
     request.validate_only = validate_only;

@@ -7,10 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/admin.h"
+#include "client/config_query.h"
 #include "client/metadata.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/describe_client_quotas.h"
-#include "protocol/messages/describe_configs.h"
 
 namespace taffrail::client {
 
@@ -25,9 +26,9 @@ class ConfigAdmin {
   explicit ConfigAdmin(Cluster& cluster) : cluster_(cluster) {}
 
   /// By name, with synonyms.
-  Result<std::vector<protocol::DescribeConfigsResponse::Config>> describe(Task& task,
-                                                                          const ConfigResource& of,
-                                                                          Instant deadline);
+  Result<Configs> describe(Task& task, const ConfigResource& of, Instant deadline);
+  /// The same without synonyms.
+  Result<std::vector<ConfigEntry>> entries(Task& task, const ConfigResource& of, Instant deadline);
   /// Sets what has a value and deletes what has none.
   Result<> alter(Task& task, const ConfigResource& of,
                  const std::map<std::string, std::optional<std::string>>& changes, Instant deadline,
@@ -44,6 +45,8 @@ class ConfigAdmin {
                         bool validate_only = false);
 
  private:
+  Result<Configs> read(Task& task, const ConfigResource& of, ConfigQuery::Detail detail,
+                       Instant deadline);
   /// A broker's own configs are known to itself.
   Result<std::shared_ptr<KafkaConnection>> connection_for(Task& task, const ConfigResource& of,
                                                           Instant deadline);

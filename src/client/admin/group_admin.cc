@@ -23,7 +23,6 @@ namespace taffrail::client {
 using calls::at_coordinator;
 using calls::ByName;
 using calls::group_verdict;
-using calls::may_pass;
 using calls::share_description;
 using protocol::ErrorCode;
 
@@ -148,7 +147,7 @@ Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline)
     }
     return listed;
   };
-  auto all = TRY(calls::until_settled(task, cluster_, deadline, ask_all, may_pass));
+  auto all = TRY(retry(task, cluster_, Repeat::kAtLeastOnce, deadline, ask_all));
   std::ranges::sort(all, {}, &GroupListing::group);
   return all;
 }

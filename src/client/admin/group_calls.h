@@ -54,10 +54,6 @@ class ByName {
   std::map<std::string_view, size_t> places_;
 };
 
-inline bool may_pass(Errc code) {
-  return code == Errc::kUnavailable || code == Errc::kTimedOut || code == Errc::kClosed;
-}
-
 // Repeats `attempt(KafkaConnection&, BrokerId)` while the coordinator moves or loads its groups.
 template <class Attempt>
 auto at_coordinator(Task& task, Cluster& cluster, const std::string& group, Instant deadline,
@@ -70,7 +66,7 @@ auto at_coordinator(Task& task, Cluster& cluster, const std::string& group, Inst
     const auto connection = TRY(cluster.connect(task, found.node, deadline));
     return attempt(*connection, found.node);
   };
-  return until_settled(task, cluster, deadline, once, may_pass);
+  return retry(task, cluster, Repeat::kAtLeastOnce, deadline, once);
 }
 
 Result<GroupDescription> share_description(

@@ -107,9 +107,7 @@ Result<protocol::ScheduleAnswer> ask_about_schedule(Task& task, Cluster& cluster
     TRY(verdict);
     return *std::move(response.schedule);
   };
-  return calls::until_settled(task, cluster, deadline, attempt, [](Errc code) {
-    return code == Errc::kNotLeader || calls::may_pass(code);
-  });
+  return retry(task, cluster, Repeat::kAtLeastOnce, deadline, attempt);
 }
 
 }  // namespace

@@ -13,7 +13,6 @@
 
 namespace taffrail::client {
 
-using calls::until_settled;
 using protocol::ErrorCode;
 
 namespace {
@@ -27,7 +26,7 @@ template <class Request>
 Result<typename Request::Response> ask_broker(Task& task, Cluster& cluster, BrokerId broker,
                                               const Request& request, Instant deadline) {
   auto answer = cluster.call(task, broker, request, deadline);
-  if (!answer) return fail(calls::again(answer.error().code), answer.error());
+  if (!answer) return as_retriable(answer.error());
   return answer;
 }
 
@@ -85,7 +84,7 @@ Result<> add_txns_of_broker(Task& task, Cluster& cluster, BrokerId broker, bool 
 }
 
 Result<ListedTxns> list_all_txns(Task& task, Cluster& cluster, bool only_open, Instant deadline) {
-  return until_settled(task, cluster, deadline, [&]() -> Result<ListedTxns> {
+  return retry(task, cluster, Repeat::kAtMostOnce, deadline, [&]() -> Result<ListedTxns> {
     const TxnCoordinators before = TRY(coordinators(task, cluster, deadline));
     std::set<BrokerId> asked;
     ListedTxns listed;
@@ -172,7 +171,7 @@ Result<std::vector<TxnDescription>> TxnAdmin::list(Task& task, bool only_open, I
 }
 
 Result<TxnDescription> TxnAdmin::describe(Task& task, const std::string& id, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<TxnDescription> {
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<TxnDescription> {
     const FoundCoordinator found = TRY(
         find_coordinator(task, cluster_, id, deadline, protocol::CoordinatorType::kTransaction));
     TRY(accepted(found.error, id));
@@ -184,18 +183,20 @@ Result<TxnDescription> TxnAdmin::describe(Task& task, const std::string& id, Ins
 }
 
 Result<std::vector<OpenTxn>> TxnAdmin::open_in_partitions(Task& task, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<OpenTxn>> {
-    std::vector<OpenTxn> all;
-    const std::vector<TopicView> topics = TRY(cluster_.list_topics(task, deadline));
-    std::map<BrokerId, std::vector<TopicPartition>> led;
-    for (const TopicView& topic : topics)
-      for (const PartitionView& p : topic.partitions)
-        if (topic.name != kTransactionsTopic && cluster_.brokers().contains(p.leader))
-          led[p.leader].push_back({topic.name, p.index});
-    for (const auto& [broker, partitions] : led)
-      std::ranges::move(TRY(open_at(task, broker, partitions, deadline)), std::back_inserter(all));
-    return all;
-  });
+  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+               [&]() -> Result<std::vector<OpenTxn>> {
+                 std::vector<OpenTxn> all;
+                 const std::vector<TopicView> topics = TRY(cluster_.list_topics(task, deadline));
+                 std::map<BrokerId, std::vector<TopicPartition>> led;
+                 for (const TopicView& topic : topics)
+                   for (const PartitionView& p : topic.partitions)
+                     if (topic.name != kTransactionsTopic && cluster_.brokers().contains(p.leader))
+                       led[p.leader].push_back({topic.name, p.index});
+                 for (const auto& [broker, partitions] : led)
+                   std::ranges::move(TRY(open_at(task, broker, partitions, deadline)),
+                                     std::back_inserter(all));
+                 return all;
+               });
 }
 
 // A coordinator lists a partition from before the first record until after the marker. So a

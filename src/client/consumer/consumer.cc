@@ -5,8 +5,9 @@
 #include <algorithm>
 
 #include "client/consumer/fetched.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/list_offsets.h"
+#include "client/fetch_query.h"
+#include "client/offset_query.h"
+#include "client/retry.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "record/record_stream.h"
 
@@ -252,32 +253,22 @@ Result<> Consumer::follow_topic(Partition& p, const TopicId& id) {
 
 Result<> Consumer::find_start(Task& task, Partition& p, const LeaderView& leader,
                               Instant deadline) {
-  protocol::ListOffsetsRequest request;
-  request.isolation_level = options_.isolation;
-  auto& topic = request.topics.emplace_back();
-  topic.name = p.from.topic;
-  auto& part = topic.partitions.emplace_back();
-  part.partition_index = p.from.partition;
-  part.current_leader_epoch = leader.epoch;
-  part.timestamp = p.start.kind == StartAt::kTime    ? p.start.value
-                   : p.start.kind == StartAt::kStart ? protocol::ListOffsetsTimestamp::kEarliest
-                                                     : protocol::ListOffsetsTimestamp::kLatest;
+  const int64_t time = p.start.kind == StartAt::kTime    ? p.start.value
+                       : p.start.kind == StartAt::kStart ? protocol::ListOffsetsTimestamp::kEarliest
+                                                         : protocol::ListOffsetsTimestamp::kLatest;
   const auto connection = cluster_.connect(task, leader.broker, deadline);
   if (!connection) return without_connection(connection.error());
-  const auto answer = TRY((*connection)->call(task, request, deadline));
-  if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
-    return mismatched_response("ListOffsets");
-  const auto& found = answer.topics[0].partitions[0];
-  if (found.error_code != ErrorCode::kNone) {
-    return retriable_error(found.error_code, p.from.text());
-  }
-  if (found.offset == kNoOffset && p.start.kind == StartAt::kTime) {
+  const Result<Offset> found =
+      list_offset(task, **connection, p.from, leader.epoch, time,
+                  options_.isolation == protocol::IsolationLevel::kReadCommitted, deadline);
+  if (!found) return as_retriable(found.error());
+  if (*found == kNoOffset && p.start.kind == StartAt::kTime) {
     // No record is that recent, so start at the end.
     p.start = StartAt::end();
     return find_start(task, p, leader, deadline);
   }
-  p.position = found.offset;
-  if (p.first_found == kNoOffset) p.first_found = found.offset;
+  p.position = *found;
+  if (p.first_found == kNoOffset) p.first_found = *found;
   p.leader_epoch = leader.epoch;
   p.pause.reset();
   if (p.lost && observer_ != nullptr)
@@ -348,31 +339,22 @@ void Consumer::start_fetch(const std::shared_ptr<KafkaConnection>& connection, B
                            const std::vector<Partition*>& partitions) {
   auto fetch = std::make_shared<Fetch>();
   fetch->broker = broker;
-  protocol::FetchRequest request;
-  request.max_wait_ms = static_cast<int32_t>(options_.wait_max.ms());
-  request.min_bytes = options_.min_bytes;
-  request.max_bytes = options_.max_bytes;
-  request.isolation_level = options_.isolation;
+  FetchQuery query(
+      {.max = static_cast<ByteCount>(options_.max_bytes),
+       .wait = options_.wait_max,
+       .min_bytes = options_.min_bytes,
+       .committed_only = options_.isolation == protocol::IsolationLevel::kReadCommitted});
+  protocol::FetchRequest& request = query.request();
   bool all_have_ids = true;
   for (Partition* p : partitions) {
     const TopicId id = p->topic_id;
     all_have_ids = all_have_ids && !id.is_zero();
-    // Partitions are in order of topic, so that those of one topic stand together.
-    if (request.topics.empty() || request.topics.back().topic != p->from.topic ||
-        request.topics.back().topic_id != id) {
-      auto& topic = request.topics.emplace_back();
-      topic.topic = p->from.topic;
-      topic.topic_id = id;
-    }
-    auto& part = request.topics.back().partitions.emplace_back();
-    part.partition = p->from.partition;
-    part.current_leader_epoch = p->leader_epoch;
-    part.fetch_offset = p->position;
-    part.partition_max_bytes = options_.partition_max_bytes;
+    query.add({p->from, id, p->leader_epoch, p->position,
+               static_cast<ByteCount>(options_.partition_max_bytes)});
     fetch->asked.push_back({p->from, id, p->generation, p->position, p->leader_epoch});
   }
   const auto version =
-      connection->version_of(protocol::ApiKey::kFetch, all_have_ids ? INT16_MAX : 12);
+      connection->version_of(protocol::ApiKey::kFetch, all_have_ids ? INT16_MAX : kLastFetchByName);
   Result<std::shared_ptr<PendingAnswer>> pending = std::shared_ptr<PendingAnswer>();
   if (version) {
     sessions_[broker].shorten(request, *version);
@@ -431,7 +413,7 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
     }
     if (part != nullptr) {
       const Result<> taken =
-          take_partition(*p, asked.position, asked.leader_epoch, *part, share, out);
+          take_partition(*p, asked.position, asked.leader_epoch, *fetch.answer, *part, share, out);
       if (!taken && !first_error) first_error = taken.error();
       continue;
     }
@@ -453,6 +435,7 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
 }
 
 Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoch,
+                                  const protocol::FetchResponse& response,
                                   const protocol::FetchResponse::Partition& part,
                                   size_t held_bytes_max, std::vector<Polled>& out) {
   const ErrorCode code = part.error_code;
@@ -465,18 +448,15 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
     if (!moved) p.resume_at = runtime_.now() + p.pause.next();
     return moved;
   }
-  if (code != ErrorCode::kNone) {
+  const Result<Page> page = page_of(response, part, p.from.topic, asked);
+  if (!page) {
     cluster_.learn_leader(p.from, part.current_leader.leader_id, part.current_leader.leader_epoch);
     doubt(p, asked_epoch);
     if (protocol::is_retriable(code)) return {};
-    return std::unexpected(kafka_error(code, p.from.text()));
+    return std::unexpected(page.error());
   }
 
-  std::vector<AbortedRange> aborted;
-  if (options_.isolation == protocol::IsolationLevel::kReadCommitted && part.aborted_transactions)
-    for (const auto& a : *part.aborted_transactions)
-      aborted.push_back({a.producer_id, a.first_offset});
-  auto fetched = read_fetched(part.records.flat(), asked, aborted, &scratch_, held_bytes_max,
+  auto fetched = read_fetched(page->batches, asked, page->aborted, &scratch_, held_bytes_max,
                               kNoEnd, cluster_.memory());
   p.oversized_at = !fetched && fetched.error().code == Errc::kTooLarge ? asked : kNoOffset;
   if (!fetched) {

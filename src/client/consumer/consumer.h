@@ -121,6 +121,7 @@ class Consumer {
                    const std::vector<Partition*>& partitions);
   Result<> take(const Fetch& fetch, std::vector<Polled>& out);
   Result<> take_partition(Partition& p, Offset asked, int32_t asked_epoch,
+                          const protocol::FetchResponse& response,
                           const protocol::FetchResponse::Partition& part, size_t held_bytes_max,
                           std::vector<Polled>& out);
   Result<> lose_place(Partition& p, StartAt then, const Error& why);

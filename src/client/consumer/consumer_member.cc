@@ -7,6 +7,7 @@
 
 #include "client/consumer/group_offsets.h"
 #include "client/consumer/topic_watch.h"
+#include "client/retry.h"
 
 namespace taffrail::client {
 
@@ -106,7 +107,8 @@ Result<> ConsumerMember::begin_reading(Task& task, const std::set<TopicPartition
     request.groups[0].member_epoch = place_.generation;
     const int64_t asked = observer_.mark();
     const auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout, 9);
-    if (!answer && !is_passing(answer.error().code)) return std::unexpected(answer.error());
+    if (!answer && !is_temporary(answer.error(), Repeat::kInSession))
+      return std::unexpected(answer.error());
     if (gifts_ != given) return {};
     if (answer) TRY(take_committed(*answer, link_, asked, observer_, committed));
     if (committed.size() == partitions.size()) break;

@@ -6,6 +6,7 @@
 
 #include "client/admin/group_admin.h"
 #include "client/consumer/group_offsets.h"
+#include "client/retry.h"
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/join_group.h"
 #include "protocol/messages/leave_group.h"
@@ -94,7 +95,8 @@ Result<> GroupMember::join(Task& task) {
     if (joined && *joined) break;
     if (!joined) trouble_ = joined.error();
     if (!joined && joined.error().code == Errc::kFenced) fenced_ = true;
-    if (!joined && !is_passing(joined.error().code)) return std::unexpected(joined.error());
+    if (!joined && !is_temporary(joined.error(), Repeat::kInSession))
+      return std::unexpected(joined.error());
     TRY(runtime_.sleep_for(task, pause.next()));
   }
   trouble_.reset();
@@ -241,7 +243,8 @@ Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition
     const protocol::OffsetFetchRequest request = committed_question(options_.group, wanted);
     const int64_t asked = observer_.mark();
     const auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout, 9);
-    if (!answer && !is_passing(answer.error().code)) return std::unexpected(answer.error());
+    if (!answer && !is_temporary(answer.error(), Repeat::kInSession))
+      return std::unexpected(answer.error());
     if (!answer) trouble_ = answer.error();
     if (answer) TRY(take_committed(*answer, link_, asked, observer_, committed));
     if (committed.size() == wanted.size()) break;

@@ -6,11 +6,6 @@ namespace taffrail::client {
 
 using protocol::ErrorCode;
 
-bool is_passing(Errc code) {
-  return code == Errc::kUnavailable || code == Errc::kTimedOut || code == Errc::kClosed ||
-         code == Errc::kNotLeader || code == Errc::kCorrupt;
-}
-
 Result<> take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
                         int64_t mark, GroupObserver& observer,
                         std::map<TopicPartition, Committed>& committed) {

@@ -9,9 +9,6 @@
 
 namespace taffrail::client {
 
-/// A member that was told so by its coordinator, or on the way there, asks again.
-bool is_passing(Errc code);
-
 struct Committed {
   Offset offset = kNoOffset;
   int32_t leader_epoch = -1;

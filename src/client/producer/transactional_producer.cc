@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/consumer/group_offsets.h"
+#include "client/retry.h"
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/add_partitions_to_txn.h"
 #include "protocol/messages/end_txn.h"
@@ -80,7 +81,7 @@ Result<typename Request::Response> TransactionalProducer::ask(Task& task, Coordi
     Error why;
     if (!answer) {
       why = answer.error();
-      if (!is_passing(why.code)) return std::unexpected(std::move(why));
+      if (!is_temporary(why, Repeat::kInSession)) return std::unexpected(std::move(why));
       unanswered_ = true;
     } else {
       const ErrorCode code = code_of(*answer);

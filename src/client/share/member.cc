@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/consumer/group_offsets.h"
+#include "client/retry.h"
 #include "protocol/messages/share_group_heartbeat.h"
 
 namespace taffrail::client {
@@ -76,7 +77,8 @@ Result<> ShareMember::leave(Task& task, Instant deadline) {
     if (code == ErrorCode::kNone || code == ErrorCode::kUnknownMemberId ||
         code == ErrorCode::kGroupIdNotFound)
       return {};
-    const bool may_pass = response ? link_.moved(code) : is_passing(response.error().code);
+    const bool may_pass =
+        response ? link_.moved(code) : is_temporary(response.error(), Repeat::kInSession);
     const Instant next = runtime_.now() + pause.next();
     if (!may_pass || next >= deadline)
       return std::unexpected(response ? heartbeat_refusal(*response, group_) : response.error());
@@ -125,7 +127,7 @@ void ShareMember::run_heartbeats(Task& task) {
       refusal_.reset();
       after_errors.reset();
       pause = std::min(pause * int64_t{2}, std::max(*interval, kFirstPause));
-    } else if (!is_passing(interval.error().code)) {
+    } else if (!is_temporary(interval.error(), Repeat::kInSession)) {
       refusal_ = interval.error();
       changed_.notify_all();
     }

@@ -5,9 +5,10 @@
 #include <algorithm>
 
 #include "base/text/numbers.h"
-#include "base/text/strings.h"
+#include "client/offset_query.h"
+#include "client/retry.h"
+#include "controller/commands.h"
 #include "gateway/call.h"
-#include "protocol/messages/list_offsets.h"
 
 namespace taffrail::gateway {
 namespace {
@@ -20,20 +21,16 @@ constexpr Duration kListOffsetsTime = 5_s;
 
 // Adds the offsets that `broker` reports to `found`, and returns the first error.
 Result<> ask_for_offsets(Task& task, client::Cluster& cluster, BrokerId broker,
-                         const protocol::ListOffsetsRequest& request, Instant deadline,
+                         const client::OffsetQuery& query, Instant deadline,
                          std::map<int32_t, Offset>& found) {
   deadline = std::min(deadline, cluster.runtime().now() + kListOffsetsTime);
-  const auto connection = TRY(cluster.connect(task, broker, deadline));
-  const auto response = TRY(connection->call(task, request, deadline));
-  const auto& asked = request.topics[0];
-  if (response.topics.size() != 1 ||
-      response.topics[0].partitions.size() != asked.partitions.size())
-    return client::mismatched_response("ListOffsets");
-  for (const auto& part : response.topics[0].partitions) {
-    if (part.error_code != protocol::ErrorCode::kNone)
-      return std::unexpected(client::kafka_error(
-          part.error_code, fmt::format("{}-{}", asked.name, part.partition_index)));
-    found[part.partition_index] = part.offset;
+  const auto offsets = query.offsets(cluster.call(task, broker, query.request(), deadline));
+  for (size_t i = 0; i < offsets.size(); ++i) {
+    if (!offsets[i]) {
+      cluster.forget_leader(query.partitions()[i], INT32_MAX);
+      return std::unexpected(offsets[i].error());
+    }
+    found[query.partitions()[i].partition] = Offset(offsets[i]->offset);
   }
   return {};
 }
@@ -41,32 +38,26 @@ Result<> ask_for_offsets(Task& task, client::Cluster& cluster, BrokerId broker,
 Outcome<std::map<int32_t, Offset>> ask_leaders(Task& task, client::Cluster& cluster,
                                                const OffsetQuestion& question, Instant deadline) {
   std::map<int32_t, Offset> found;
-  client::Backoff pause = cluster.backoff();
-  for (;;) {
-    std::map<BrokerId, protocol::ListOffsetsRequest> requests;
+  bool has_leaders = false;
+  const auto attempt = [&]() -> Result<> {
+    has_leaders = false;
+    std::map<BrokerId, client::OffsetQuery> queries;
     for (const int32_t index : question.partitions) {
       if (found.contains(index)) continue;
-      const auto leader =
-          TRY(from_brokers(cluster.leader(task, {question.topic, index}, deadline)));
-      protocol::ListOffsetsRequest& request = requests[leader.broker];
-      if (question.committed_only)
-        request.isolation_level = protocol::IsolationLevel::kReadCommitted;
-      if (request.topics.empty()) request.topics.emplace_back().name = question.topic;
-      request.topics[0].partitions.push_back({index, leader.epoch, question.timestamp, {}});
+      const auto leader = TRY(cluster.leader(task, {question.topic, index}, deadline));
+      queries.try_emplace(leader.broker, question.timestamp, question.committed_only)
+          .first->second.add({question.topic, index}, leader.epoch);
     }
-    if (requests.empty()) return found;
-    for (const auto& [broker, request] : requests) {
-      const Result<> asked = ask_for_offsets(task, cluster, broker, request, deadline, found);
-      if (asked) continue;
-      const Errc why = asked.error().code;
-      const Instant next = cluster.runtime().now() + pause.next();
-      if (why == Errc::kRefused || why == Errc::kInvalid || next >= deadline)
-        return std::unexpected(refusal_of(asked.error()));
-      TRY(from_brokers(cluster.runtime().sleep_until(task, next)));
-      cluster.forget_leader({question.topic, 0}, INT32_MAX);
-      break;
-    }
-  }
+    has_leaders = true;
+    for (const auto& [broker, query] : queries)
+      TRY(ask_for_offsets(task, cluster, broker, query, deadline, found));
+    return {};
+  };
+  // Cluster::leader() has made its own attempts, so a topic that it does not find is gone.
+  TRY(from_brokers(client::retry_if(task, cluster, deadline, attempt, [&](const Error& error) {
+    return has_leaders && client::is_temporary(error, client::Repeat::kWithNewMetadata);
+  })));
+  return found;
 }
 
 }  // namespace
@@ -96,10 +87,7 @@ Refusal refusal_of(const Error& error) {
 }
 
 Outcome<> check_topic_name(std::string_view name) {
-  const auto is_legal = [](char c) { return is_alphanumeric(c, "._-"); };
-  if (!name.empty() && name.size() <= kTopicNameSizeMax && name != "." && name != ".." &&
-      std::ranges::all_of(name, is_legal))
-    return {};
+  if (!bad_topic_name(name)) return {};
   return refuse(rest::kBadTopicName,
                 fmt::format("\"{}\" is not a topic name; a name has 1 to {} letters, digits, "
                             "dots, underscores and hyphens",

@@ -1,6 +1,7 @@
 #include "gateway/records/committed_offsets.h"
 
 #include "client/consumer/group_offsets.h"
+#include "client/retry.h"
 #include "gateway/records/brokers.h"
 #include "protocol/messages/offset_commit.h"
 
@@ -47,14 +48,6 @@ Result<> check_commit(const protocol::OffsetCommitRequest& request,
 
 }  // namespace
 
-Outcome<> CommittedOffsets::before_retry(Task& task, const Error& error, client::Backoff& pause,
-                                         Instant deadline) {
-  const Instant next = cluster_.runtime().now() + pause.next();
-  if (!client::is_passing(error.code) || next >= deadline)
-    return std::unexpected(refusal_of(error));
-  return from_brokers(cluster_.runtime().sleep_until(task, next));
-}
-
 Outcome<CommittedMap> CommittedOffsets::fetch(Task& task,
                                               const std::set<client::TopicPartition>& partitions,
                                               Instant deadline) {
@@ -78,11 +71,7 @@ Outcome<CommittedMap> CommittedOffsets::fetch(Task& task,
     return found;
   };
   if (partitions.empty()) return CommittedMap();
-  for (client::Backoff pause = cluster_.backoff();;) {
-    Result<CommittedMap> found = attempt();
-    if (found) return *std::move(found);
-    TRY(before_retry(task, found.error(), pause, deadline));
-  }
+  return from_brokers(client::retry(task, cluster_, client::Repeat::kInSession, deadline, attempt));
 }
 
 Outcome<> CommittedOffsets::store(Task& task, const client::GroupPlace& place,
@@ -114,14 +103,12 @@ Outcome<> CommittedOffsets::store_alike(Task& task, const client::GroupPlace& pl
     const auto response = TRY(link_.ask(task, request, deadline, version_max));
     return check_commit(request, response, offsets.size(), link_);
   };
-  for (client::Backoff pause = cluster_.backoff();;) {
-    const Result<> stored = attempt();
-    if (stored) return {};
-    if (stored.error().code == Errc::kFenced)
-      return refuse(rest::kIllegalState,
-                    "the consumer is not a current member of its group: " + stored.error().message);
-    TRY(before_retry(task, stored.error(), pause, deadline));
-  }
+  const Result<> stored =
+      client::retry(task, cluster_, client::Repeat::kInSession, deadline, attempt);
+  if (!stored && stored.error().code == Errc::kFenced)
+    return refuse(rest::kIllegalState,
+                  "the consumer is not a current member of its group: " + stored.error().message);
+  return from_brokers(stored);
 }
 
 }  // namespace taffrail::gateway

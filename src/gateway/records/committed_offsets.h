@@ -42,8 +42,6 @@ class CommittedOffsets {
   /// Either all of `offsets` have a topic id, or none has.
   Outcome<> store_alike(Task& task, const client::GroupPlace& place, const CommittedMap& offsets,
                         Instant deadline);
-  /// Waits before the next attempt, or returns `error` if there will be none.
-  Outcome<> before_retry(Task& task, const Error& error, client::Backoff& pause, Instant deadline);
 
   client::Cluster& cluster_;
   std::string group_;

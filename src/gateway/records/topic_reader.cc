@@ -5,16 +5,15 @@
 #include <algorithm>
 #include <numeric>
 
-#include "client/consumer/fetched.h"
+#include "client/fetch_query.h"
 #include "gateway/records/brokers.h"
-#include "protocol/messages/fetch.h"
 #include "record/record_stream.h"
 
 namespace taffrail::gateway {
 namespace {
 
-constexpr int32_t kFetchSizeMax = 1_MiB;
-constexpr int32_t kPartitionShareMin = 64_KiB;
+constexpr ByteCount kFetchSizeMax = 1_MiB;
+constexpr ByteCount kPartitionShareMin = 64_KiB;
 /// For the decompressed records of one response.
 constexpr size_t kFetchedHeldMax = 2_MiB;
 constexpr Duration kFollowWait = 1_s;
@@ -38,14 +37,15 @@ bool ends_reading(const Refusal& refusal) { return refusal.status() < 500; }
 struct TopicReader::Exchange {
   BrokerId broker;
   std::vector<size_t> indexes;
-  protocol::FetchRequest request;
+  std::vector<client::FetchPosition> positions;  ///< For each of `indexes`.
+  client::FetchQuery query{{}};
   Result<protocol::FetchResponse> response = protocol::FetchResponse();
   std::shared_ptr<client::PendingAnswer> pending;  ///< It keeps the response's memory charged.
 
   Result<protocol::FetchResponse> ask(Task& task, client::Cluster& cluster, Instant deadline) {
     const auto connection = TRY(cluster.connect(task, broker, deadline));
-    pending =
-        TRY(connection->submit(request, TRY(connection->version_of(protocol::ApiKey::kFetch))));
+    pending = TRY(
+        connection->submit(query.request(), TRY(connection->version_of(protocol::ApiKey::kFetch))));
     return connection->receive<protocol::FetchResponse>(task, *pending, deadline);
   }
 };
@@ -206,12 +206,9 @@ void TopicReader::send_fetches() {
     if (!exchange) {
       exchange = std::make_shared<Exchange>();
       exchange->broker = view->leader;
-      exchange->request.topics.push_back({topic_, cursor_.topic, {}, {}});
     }
-    auto& part = exchange->request.topics[0].partitions.emplace_back();
-    part.partition = partition;
-    part.current_leader_epoch = view->leader_epoch;
-    part.fetch_offset = cursor_.offsets[index];
+    exchange->positions.push_back(
+        {{topic_, partition}, cursor_.topic, view->leader_epoch, cursor_.offsets[index]});
     exchange->indexes.push_back(index);
     places_[index].fetching = true;
   }
@@ -219,17 +216,18 @@ void TopicReader::send_fetches() {
 }
 
 void TopicReader::send_fetch(const std::shared_ptr<Exchange>& exchange) {
-  protocol::FetchRequest& request = exchange->request;
-  request.max_wait_ms = follows_ ? static_cast<int32_t>(kFollowWait.ms()) : 0;
-  request.min_bytes = 1;
-  request.max_bytes = kFetchSizeMax;
-  if (committed_only_) request.isolation_level = protocol::IsolationLevel::kReadCommitted;
+  exchange->query = client::FetchQuery({.max = kFetchSizeMax,
+                                        .wait = follows_ ? kFollowWait : Duration(),
+                                        .min_bytes = 1,
+                                        .committed_only = committed_only_});
   // Only the partitions that are behind need a share, but the others may have new records.
-  int32_t behind = 0;
+  size_t behind = 0;
   for (const size_t index : exchange->indexes)
     if (places_[index].end != cursor_.offsets[index]) ++behind;
-  for (auto& part : request.topics[0].partitions)
-    part.partition_max_bytes = std::max(kFetchSizeMax / std::max(behind, 1), kPartitionShareMin);
+  for (client::FetchPosition& position : exchange->positions) {
+    position.max = std::max(kFetchSizeMax / std::max<size_t>(behind, 1), kPartitionShareMin);
+    exchange->query.add(position);
+  }
   asked_.insert(exchange->broker);
   runtime_.spawn(scope_, "gateway/fetch", [this, exchange](Task& task) {
     exchange->response = exchange->ask(task, cluster_, runtime_.now() + kFollowWait + kBrokerTime);
@@ -241,49 +239,36 @@ void TopicReader::send_fetch(const std::shared_ptr<Exchange>& exchange) {
 Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out_of_range) {
   asked_.erase(exchange.broker);
   if (exchange.response) silent_.erase(exchange.broker);
-  std::map<int32_t, const protocol::FetchResponse::Partition*> parts;
-  size_t with_records = 0;
-  Error missing = client::mismatched_response("Fetch").error();
-  if (!exchange.response)
-    missing = exchange.response.error();
-  else if (exchange.response->error_code != protocol::ErrorCode::kNone)
-    missing = client::kafka_error(exchange.response->error_code, "Fetch");
-  else if (exchange.response->responses.empty() && exchange.response->throttle_time_ms > 0)
-    missing = {Errc::kBusy, "the caller has exceeded its quota"};
-  else if (exchange.response->responses.size() == 1)
-    for (const auto& part : exchange.response->responses[0].partitions) {
-      parts[part.partition_index] = &part;
-      if (part.records.size_bytes() > 0) ++with_records;
-    }
+  using State = client::Page::State;
+  const std::vector<Result<client::Page>> pages =
+      exchange.response ? exchange.query.pages(*exchange.response)
+                        : std::vector<Result<client::Page>>(
+                              exchange.indexes.size(), std::unexpected(exchange.response.error()));
+  const auto with_records = static_cast<size_t>(std::ranges::count_if(
+      pages, [](const auto& page) { return page && page->state == State::kRecords; }));
   size_t held = 0;
-  auto asked = exchange.request.topics[0].partitions.begin();
-  for (const size_t index : exchange.indexes) {
+  for (size_t i = 0; i < pages.size(); ++i) {
+    const size_t index = exchange.indexes[i];
     Place& place = places_[index];
     place.fetching = false;
+    Offset& offset = cursor_.offsets[index];
     // After seek(), a late response is about other offsets.
-    if (asked++->fetch_offset != cursor_.offsets[index] || cursor_.offsets[index] >= place.until)
-      continue;
-    const auto* part = parts[cursor_.partition_at(index)];
-    if (part != nullptr && part->error_code == protocol::ErrorCode::kOffsetOutOfRange) {
+    if (exchange.positions[i].offset != offset || offset >= place.until) continue;
+    const Result<client::Page>& page = pages[i];
+    if (page && page->state == State::kOutOfRange) {
       out_of_range.push_back(index);
       continue;
     }
-    if (part == nullptr || part->error_code != protocol::ErrorCode::kNone) {
-      const Error why =
-          part == nullptr ? missing : client::kafka_error(part->error_code, "topic " + topic_);
+    if (!page || (page->state == State::kThrottled && with_records == 0)) {
+      const Error why = page ? client::throttled_error().error() : page.error();
       if (why.code == Errc::kRefused) return std::unexpected(refusal_of(why));
       postpone(index, why.text());
       continue;
     }
     place.trouble.clear();
-    place.end = committed_only_ ? part->last_stable_offset : part->high_watermark;
+    place.end = committed_only_ ? page->stable : page->end;
     if (held >= kFetchedHeldMax) continue;
-    std::vector<client::AbortedRange> aborted;
-    if (committed_only_ && part->aborted_transactions)
-      for (const auto& each : *part->aborted_transactions)
-        aborted.push_back({each.producer_id, each.first_offset});
-    Offset& offset = cursor_.offsets[index];
-    auto fetched = client::read_fetched(part->records.flat(), offset, aborted, &scratch_,
+    auto fetched = client::read_fetched(page->batches, offset, page->aborted, &scratch_,
                                         kFetchedHeldMax / std::max<size_t>(with_records, 1),
                                         client::kNoEnd, cluster_.memory());
     if (!fetched) {

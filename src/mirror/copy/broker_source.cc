@@ -4,16 +4,16 @@
 
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
+#include "client/config_query.h"
 #include "client/consumer/fetch_session.h"
 #include "mirror/copy/source.h"
-#include "protocol/messages/describe_configs.h"
 #include "protocol/messages/mirror_tags.h"
 
 namespace taffrail::mirror {
 namespace {
 
 constexpr int16_t kFetchTagsFrom = 12;
-constexpr int16_t kFetchByIdFrom = 13;
+constexpr int16_t kFetchByIdFrom = client::kLastFetchByName + 1;
 
 bool fetched_has_gap(const FetchedRecords& fetched) {
   ByteView rest = fetched.records.view();
@@ -29,23 +29,22 @@ bool fetched_has_gap(const FetchedRecords& fetched) {
 Result<> add_delete_retentions(Task& task, client::KafkaConnection& connection,
                                const std::map<std::string, std::vector<size_t>>& with_gaps,
                                std::vector<FetchedRecords>& all) {
-  const std::vector<std::string> keys{"delete.retention.ms"};
-  protocol::DescribeConfigsRequest request;
-  for (const auto& [topic, indexes] : with_gaps)
-    request.resources.push_back({protocol::ConfigResourceType::kTopic, topic, keys});
-  const auto response = TRY(connection.call(task, request, Instant::never()));
-  std::map<std::string, std::optional<int64_t>> values;
-  for (const auto& result : response.results)
-    for (const auto& config : result.configs)
-      if (result.error_code == protocol::ErrorCode::kNone && config.name == keys.front())
-        values[result.resource_name] = parse_java_number(trimmed(config.value.value_or("")));
-  for (const auto& [topic, indexes] : with_gaps)
+  const std::string key = "delete.retention.ms";
+  client::ConfigQuery query(protocol::ConfigResourceType::kTopic, std::vector{key});
+  for (const auto& [topic, indexes] : with_gaps) query.add(topic);
+  const auto described =
+      query.configs(TRY(connection.call(task, query.request(), Instant::never())));
+  auto configs = described.begin();
+  for (const auto& [topic, indexes] : with_gaps) {
+    const std::string text = *configs ? client::value_in(**configs, key).value_or("") : "";
+    ++configs;
     for (const size_t index : indexes) {
-      all[index].delete_retention_ms = values[topic];
-      if (!values[topic])
+      all[index].delete_retention_ms = parse_java_number(trimmed(text));
+      if (!all[index].delete_retention_ms)
         all[index].error =
             Error{Errc::kUnavailable, "the source did not describe the topic's configs"};
     }
+  }
   return {};
 }
 
@@ -98,17 +97,8 @@ Result<> BrokerSource::check_id(const std::map<std::string, TopicId>& ids, const
   return fail(Errc::kNotFound, "the source's leader does not know the topic by its id");
 }
 
-void BrokerSource::ask_for(protocol::FetchRequest& request, const ReadPosition& at, ByteCount max) {
-  if (request.topics.empty() || request.topics.back().topic != at.topic ||
-      request.topics.back().topic_id != at.id)
-    request.topics.push_back({.topic = at.topic, .topic_id = at.id});
-  request.topics.back().partitions.push_back({.partition = at.key.partition,
-                                              .current_leader_epoch = at.leader_epoch,
-                                              .fetch_offset = at.offset,
-                                              .partition_max_bytes = static_cast<int32_t>(max)});
-}
-
-Result<protocol::FetchResponse> BrokerSource::send(Task& task, protocol::FetchRequest request) {
+Result<protocol::FetchResponse> BrokerSource::send(Task& task, client::FetchQuery query) {
+  auto& request = query.request();
   // I-D14: a copy is never truncated, so it must not get a record that the source may lose.
   if (connection_->version_of(protocol::ApiKey::kFetch).value_or(0) >= kFetchTagsFrom)
     request.unknown_tags.add(protocol::kSyncedOnlyTag, "");
@@ -116,7 +106,7 @@ Result<protocol::FetchResponse> BrokerSource::send(Task& task, protocol::FetchRe
   if (runtime_.now() < throttled_until_) TRY(runtime_.sleep_until(task, throttled_until_));
   const Instant began = runtime_.now();
   auto response = TRY(connection_->call(task, request, Instant::never(),
-                                        by_id_ ? kFetchByIdFrom : kFetchByIdFrom - 1));
+                                        by_id_ ? kFetchByIdFrom : client::kLastFetchByName));
   round_trip_ = std::min(round_trip_, runtime_.now() - began);
   throttled_until_ = runtime_.now() + std::min(Duration::from_ms(response.throttle_time_ms), 30_s);
   for (auto& topic : response.responses)
@@ -143,32 +133,30 @@ void BrokerSource::forget(const ReadPosition& at) {
   members_.erase(member);
 }
 
-protocol::FetchRequest BrokerSource::next_request() {
-  protocol::FetchRequest request;
+client::FetchQuery BrokerSource::next_query(const client::FetchOptions& options) {
+  client::FetchQuery query(options);
+  auto& request = query.request();
   request.session_id = session_id_;
   request.session_epoch = session_epoch_;
   if (session_epoch_ == 0) {
     auto member = members_.upper_bound(served_);
     for (size_t i = 0; i < members_.size(); ++i, ++member) {
       if (member == members_.end()) member = members_.begin();
-      ask_for(request, member->second, kPartitionFetchMax);
+      query.add(position_of(member->second, kPartitionFetchMax));
     }
   } else {
-    for (const Place& place : changed_) ask_for(request, members_.at(place), kPartitionFetchMax);
+    for (const Place& place : changed_)
+      query.add(position_of(members_.at(place), kPartitionFetchMax));
     for (const auto& [place, id] : forgotten_)
       request.forgotten_topics_data.push_back({place.first, id, {place.second}, {}});
   }
   changed_.clear();
   forgotten_.clear();
-  return request;
+  return query;
 }
 
 Result<std::vector<FetchedRecords>> BrokerSource::fetch(Task& task, ByteCount max, Duration wait) {
-  protocol::FetchRequest request = next_request();
-  request.max_wait_ms = static_cast<int32_t>(wait.ms());
-  request.min_bytes = 1;
-  request.max_bytes = static_cast<int32_t>(max);
-  const auto response = TRY(send(task, request));
+  const auto response = TRY(send(task, next_query({.max = max, .wait = wait, .min_bytes = 1})));
   if (response.error_code != protocol::ErrorCode::kNone && std::exchange(session_epoch_, 0) != 0)
     return fetch(task, max, wait);
   TRY(client::check_code(response.error_code, "Fetch"));

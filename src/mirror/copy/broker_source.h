@@ -7,9 +7,9 @@
 #include <set>
 
 #include "client/connection.h"
+#include "client/fetch_query.h"
 #include "controller/mirror/records.h"
 #include "mirror/copy/record_source.h"
-#include "protocol/messages/fetch.h"
 #include "protocol/messages/metadata.h"
 
 namespace taffrail::mirror {
@@ -41,20 +41,22 @@ class BrokerSource final : public RecordSource {
   class Verifier;
   using Place = std::pair<std::string, int32_t>;  ///< A topic's name, and a partition.
   static Place place_of(const ReadPosition& at) { return {at.topic, at.key.partition}; }
-  static void ask_for(protocol::FetchRequest& request, const ReadPosition& at, ByteCount max);
+  static client::FetchPosition position_of(const ReadPosition& at, ByteCount max) {
+    return {{at.topic, at.key.partition}, at.id, at.leader_epoch, at.offset, max};
+  }
 
   /// The response names its topics, whatever the version.
-  Result<protocol::FetchResponse> send(Task& task, protocol::FetchRequest request);
+  Result<protocol::FetchResponse> send(Task& task, client::FetchQuery query);
   /// The present ids of those of the topics that this broker knows.
   Result<std::map<std::string, TopicId>> read_ids(Task& task, const std::set<std::string>& topics);
   /// Fails unless `ids` has the pinned id.
   static Result<> check_id(const std::map<std::string, TopicId>& ids, const ReadPosition& at);
-  protocol::FetchRequest next_request();
+  client::FetchQuery next_query(const client::FetchOptions& options);
 
   // In gaps.cc.
   /// A fetch of one partition, whose first batch no limit or quota has held back.
-  Result<protocol::FetchResponse::Partition> fetch_alone(Task& task, const ReadPosition& at,
-                                                         ByteCount max, bool is_stable = false);
+  Result<client::Page> fetch_alone(Task& task, const ReadPosition& at, ByteCount max,
+                                   bool is_stable = false);
   /// A last batch that follows a gap is left for the next fetch, or else confirmed.
   Result<> check_last_gap(Task& task, ReadPosition at, FetchedRecords& fetched);
   /// Whether Kafka's compaction has left no batch between `at` and the log's end, which is `end`.

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "client/config_query.h"
 #include "mirror/copy/broker_source.h"
-#include "protocol/messages/describe_configs.h"
 #include "record/builder.h"
 
 namespace taffrail::mirror {
@@ -15,44 +15,35 @@ constexpr Duration kEmptyTailTime = 10_s;
 
 }  // namespace
 
-Result<protocol::FetchResponse::Partition> BrokerSource::fetch_alone(Task& task,
-                                                                     const ReadPosition& at,
-                                                                     ByteCount max,
-                                                                     bool is_stable) {
-  protocol::FetchRequest request{.max_bytes = static_cast<int32_t>(max)};
-  if (is_stable) request.isolation_level = protocol::IsolationLevel::kReadCommitted;
-  ask_for(request, at, max);
+Result<client::Page> BrokerSource::fetch_alone(Task& task, const ReadPosition& at, ByteCount max,
+                                               bool is_stable) {
+  using enum client::Page::State;
+  client::FetchQuery query({.max = max, .committed_only = is_stable});
+  query.add(position_of(at, max));
   for (int attempt = 0; attempt < 4; ++attempt) {
-    auto response = TRY(send(task, request));
-    TRY(client::check_code(response.error_code, "Fetch"));
-    if (response.responses.empty() || response.responses[0].partitions.empty()) continue;
-    auto& part = response.responses[0].partitions[0];
-    TRY(client::check_code(part.error_code, "Fetch"));
-    const bool is_throttled = response.throttle_time_ms > 0 && part.records.size_bytes() == 0;
-    if (!is_throttled && part.preferred_read_replica == kNoBroker) return std::move(part);
+    const auto pages = query.pages(TRY(send(task, query)));
+    client::Page page = TRY(client::in_range(pages.front(), {at.topic, at.key.partition}));
+    if (page.state != kThrottled && page.state != kRedirected) return page;
   }
   return fail(is_stable ? Errc::kBusy : Errc::kUnavailable,
               "the source did not return its records");
 }
 
 Result<LogExcerpt> BrokerSource::read_stable(Task& task, const ReadPosition& at, ByteCount max) {
-  const auto part = TRY(fetch_alone(task, at, max, /*is_stable=*/true));
+  const client::Page page = TRY(fetch_alone(task, at, max, /*is_stable=*/true));
   if (!by_id_) {
     const auto ids = TRY(read_ids(task, {at.topic}));
     TRY(check_id(ids, at));
   }
-  LogExcerpt read{.start = part.log_start_offset,
-                  .end = part.last_stable_offset,
-                  .high_watermark = part.high_watermark};
-  for (Slice rest = part.records.flat(); const auto batch = BatchView::of(rest);) {
+  LogExcerpt read{.start = page.start, .end = page.stable, .high_watermark = page.end};
+  for (Slice rest = page.batches; const auto batch = BatchView::of(rest);) {
     read.batches.push_back(rest.sub(0, batch->size_bytes()));
     rest.remove_prefix(batch->size_bytes());
   }
   if (read.batches.empty() && at.offset < read.end && !has_empty_tail(task, at, read.end))
     return fail(Errc::kBusy, "the source did not return its records");
-  if (part.aborted_transactions)
-    for (const auto& one : *part.aborted_transactions)
-      read.aborted.push_back({one.producer_id, one.first_offset});
+  for (const client::AbortedRange& one : page.aborted)
+    read.aborted.push_back({one.producer, one.first});
   return read;
 }
 
@@ -73,8 +64,7 @@ Result<> BrokerSource::check_last_gap(Task& task, ReadPosition at, FetchedRecord
     return {};
   }
   at.offset = last->base_offset();
-  const auto part = TRY(fetch_alone(task, at, size + sizeof(int64_t)));
-  const Slice again = part.records.flat();
+  const Slice again = TRY(fetch_alone(task, at, size + sizeof(int64_t))).batches;
   const auto same = BatchView::of(again);
   if (same && same->base_offset() == at.offset && same->crc() == last->crc()) {
     ByteReader rest(again.view().subspan(same->size_bytes()));
@@ -87,17 +77,15 @@ Result<> BrokerSource::check_last_gap(Task& task, ReadPosition at, FetchedRecord
 // A slow read of a tiered topic may also return nothing, but Kafka tiers no compacted topic.
 bool BrokerSource::has_empty_tail(Task& task, const ReadPosition& at, Offset end) {
   if (!is_kafka_) return false;
-  const auto part = fetch_alone(task, at, 1);
-  if (!part || part->records.size_bytes() > 0 || part->high_watermark != end) return false;
-  const std::vector<std::string> keys{"cleanup.policy"};
-  protocol::DescribeConfigsRequest request;
-  request.resources.push_back({protocol::ConfigResourceType::kTopic, at.topic, keys});
-  const auto response = connection_->call(task, request, Instant::never());
+  const Result<client::Page> page = fetch_alone(task, at, 1);
+  if (!page || page->state != client::Page::State::kEmpty || page->end != end) return false;
+  const std::string key = "cleanup.policy";
+  client::ConfigQuery query(protocol::ConfigResourceType::kTopic, std::vector{key});
+  const auto response = connection_->call(task, query.add(at.topic).request(), Instant::never());
   const auto ids = read_ids(task, {at.topic});
-  if (!response || response->results.empty() || !ids || !check_id(*ids, at)) return false;
-  return std::ranges::any_of(response->results[0].configs, [&](const auto& config) {
-    return config.name == keys.front() && config.value.value_or("").contains("compact");
-  });
+  if (!response || !ids || !check_id(*ids, at)) return false;
+  const Result<client::Configs> configs = query.only(*response);
+  return configs && client::value_in(*configs, key).value_or("").contains("compact");
 }
 
 std::optional<std::string> BrokerSource::fill_empty_tail(Task& task,

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/text/strings.h"
-#include "protocol/messages/describe_cluster.h"
+#include "client/private_request.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/mirror_tags.h"
 
@@ -13,15 +13,10 @@ namespace {
 /// Nothing if the broker does not know the request.
 Result<std::optional<MirrorReply>> send_private(Task& task, client::KafkaConnection& connection,
                                                 const MirrorRequest& request, Instant deadline) {
-  if (!connection.version_of(protocol::ApiKey::kDescribeCluster)) return std::nullopt;
-  protocol::DescribeClusterRequest carrier;
-  carrier.unknown_tags.add(protocol::kMirrorTag, encode_mirror_request(request));
-  const auto response = TRY(connection.call(task, carrier, deadline));
-  const std::string* data = protocol::find_tag_data(response.unknown_tags, protocol::kMirrorTag);
-  if (data == nullptr) {
-    TRY(client::check_code(response.error_code, "the source", response.error_message.value_or("")));
-    return std::nullopt;
-  }
+  const auto data =
+      TRY(client::call_private(task, connection, protocol::kMirrorTag,
+                               encode_mirror_request(request), "the source", deadline));
+  if (!data) return std::nullopt;
   MirrorReply reply = TRY(decode_mirror_reply(as_bytes(*data)));
   TRY(client::check_code(reply.error, "the source", reply.message));
   return reply;

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "client/offset_query.h"
 #include "mirror/copy/broker_source.h"
-#include "protocol/messages/list_offsets.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "record/batch.h"
 
@@ -108,15 +108,6 @@ class BrokerSource::Verifier {
     return check.batch_end() != check.tail->batch_end || check.batch->crc != check.tail->batch_crc;
   }
 
-  /// Null if the partition was not asked for, or has an error.
-  Check* accept(const Place& place, protocol::ErrorCode code, std::string_view api) {
-    const auto found = checks_.find(place);
-    if (found == checks_.end()) return nullptr;
-    if (code == protocol::ErrorCode::kNone) return &found->second;
-    found->second.error = client::kafka_error(code, api);
-    return nullptr;
-  }
-
   Result<> read_epochs(Task& task) {
     protocol::OffsetForLeaderEpochRequest request{.replica_id = kNoBroker};
     for (const auto& [place, check] : checks_) {
@@ -129,54 +120,62 @@ class BrokerSource::Verifier {
     if (request.topics.empty()) return {};
     const auto response = TRY(source_.connection_->call(task, request, Instant::never()));
     for (const auto& topic : response.topics)
-      for (const auto& part : topic.partitions)
-        if (Check* check =
-                accept({topic.topic, part.partition}, part.error_code, "OffsetForLeaderEpoch")) {
-          check->epoch = part.leader_epoch;
-          check->epoch_end = part.end_offset;
+      for (const auto& part : topic.partitions) {
+        const auto found = checks_.find({topic.topic, part.partition});
+        if (found == checks_.end()) continue;
+        Check& check = found->second;
+        if (part.error_code != protocol::ErrorCode::kNone) {
+          check.error = client::kafka_error(part.error_code, "OffsetForLeaderEpoch");
+          continue;
         }
+        check.epoch = part.leader_epoch;
+        check.epoch_end = part.end_offset;
+      }
     return {};
   }
 
   Result<> read_starts(Task& task) {
-    protocol::ListOffsetsRequest request{.timeout_ms = 10'000};
-    for (const auto& [place, check] : checks_) {
-      if (request.topics.empty() || request.topics.back().name != place.first)
-        request.topics.push_back({.name = place.first});
-      request.topics.back().partitions.push_back({place.second,
-                                                  check.tail->at.leader_epoch,
-                                                  protocol::ListOffsetsTimestamp::kEarliest,
-                                                  {}});
+    client::OffsetQuery query(protocol::ListOffsetsTimestamp::kEarliest);
+    for (const auto& [place, check] : checks_)
+      query.add({place.first, place.second}, check.tail->at.leader_epoch);
+    const auto starts =
+        query.offsets(TRY(source_.connection_->call(task, query.request(), Instant::never())));
+    auto start = starts.begin();
+    for (auto& [place, check] : checks_) {
+      if (*start)
+        check.start = Offset((*start)->offset);
+      else
+        check.error = start->error();
+      ++start;
     }
-    const auto response = TRY(source_.connection_->call(task, request, Instant::never()));
-    for (const auto& topic : response.topics)
-      for (const auto& part : topic.partitions)
-        if (Check* check =
-                accept({topic.name, part.partition_index}, part.error_code, "ListOffsets"))
-          check->start = part.offset;
     return {};
   }
 
   /// Returns whether it has settled any partition.
   Result<bool> read_batches(Task& task, ByteCount each, ByteCount max) {
-    protocol::FetchRequest request{.max_bytes = static_cast<int32_t>(max)};
-    const auto is_open = [](const auto& entry) {
-      return !entry.second.is_read && !entry.second.error && entry.second.start >= Offset(0);
-    };
-    for (const auto& entry : checks_) {
-      ReadPosition at = entry.second.tail->at;
-      at.offset = entry.second.probe();
-      if (is_open(entry)) ask_for(request, at, each);
+    client::FetchQuery query({.max = max});
+    std::vector<Check*> open;
+    for (auto& [place, check] : checks_) {
+      if (check.is_read || check.error) continue;
+      client::FetchPosition position = position_of(check.tail->at, each);
+      position.offset = check.probe();
+      query.add(position);
+      open.push_back(&check);
     }
-    if (request.topics.empty()) return false;
-    const auto before = std::ranges::count_if(checks_, is_open);
-    const auto response = TRY(source_.send(task, request));
+    if (query.empty()) return false;
+    const auto response = TRY(source_.send(task, query));
     TRY(client::check_code(response.error_code, "Fetch"));
-    for (const auto& topic : response.responses)
-      for (const auto& part : topic.partitions)
-        if (Check* check = accept({topic.topic, part.partition_index}, part.error_code, "Fetch"))
-          take_batch(*check, part.records.flat(), part.high_watermark);
-    return std::ranges::count_if(checks_, is_open) < before;
+    const auto pages = query.pages(response);
+    for (size_t i = 0; i < open.size(); ++i) {
+      const ReadPosition& at = open[i]->tail->at;
+      const auto page = client::in_range(pages[i], {at.topic, at.key.partition});
+      if (!page)
+        open[i]->error = page.error();
+      else if (page->end != kNoOffset)
+        take_batch(*open[i], page->batches, page->end);
+    }
+    return std::ranges::any_of(open,
+                               [](const Check* check) { return check->is_read || check->error; });
   }
 
   static void take_batch(Check& check, const Slice& records, Offset end) {

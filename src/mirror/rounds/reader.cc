@@ -8,10 +8,10 @@
 #include "base/internal_topics.h"
 #include "base/text/strings.h"
 #include "client/admin/queue_admin.h"
+#include "client/config_query.h"
+#include "client/offset_query.h"
 #include "mirror/rounds/configs.h"
 #include "protocol/messages/describe_cluster.h"
-#include "protocol/messages/describe_configs.h"
-#include "protocol/messages/list_offsets.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/mirror_tags.h"
 #include "protocol/messages/offset_fetch.h"
@@ -65,21 +65,6 @@ Result<std::vector<client::LeaderView>> leaders_in(const protocol::MetadataRespo
     leaders[index] = {partition.leader_id, partition.leader_epoch, topic.topic_id};
   }
   return leaders;
-}
-
-void keep_offsets(const protocol::ListOffsetsResponse& response, TopicOffsets& all) {
-  for (const auto& topic : response.topics) {
-    const auto found = all.find(topic.name);
-    for (const auto& partition : topic.partitions) {
-      if (found == all.end() || !found->second) break;
-      const auto index = static_cast<size_t>(partition.partition_index);
-      if (partition.error_code != ErrorCode::kNone)
-        found->second = std::unexpected(client::kafka_error(
-            partition.error_code, fmt::format("partition {}", partition.partition_index)));
-      else if (index < found->second->size())
-        (*found->second)[index] = partition.offset;
-    }
-  }
 }
 
 void keep_commits(const auto& answer, SourceGroup& group) {
@@ -215,33 +200,35 @@ Result<> Reader::ask_broker(BrokerId broker, const std::function<Result<>()>& as
 TopicOffsets Reader::read_offsets(Task& task, const Listing& listing, const Names& topics,
                                   Bound bound) {
   TopicOffsets all;
-  std::map<BrokerId, protocol::ListOffsetsRequest> requests;
+  const int64_t time = bound == Bound::kStart ? protocol::ListOffsetsTimestamp::kEarliest
+                                              : protocol::ListOffsetsTimestamp::kLatest;
+  std::map<BrokerId, client::OffsetQuery> queries;
   for (const std::string& name : topics) {
     const SourceTopic& topic = listing.topics.at(name);
     all[name] = std::vector(topic.leaders.size(), kNoOffset);
     if (topic.error) all[name] = std::unexpected(*topic.error);
-    for (size_t index = 0; index < topic.leaders.size(); ++index) {
-      auto& asked = requests[topic.leaders[index].broker].topics;
-      if (asked.empty() || asked.back().name != name) asked.push_back({name});
-      auto& partition = asked.back().partitions.emplace_back();
-      partition.partition_index = static_cast<int32_t>(index);
-      partition.current_leader_epoch = topic.leaders[index].epoch;
-      partition.timestamp = bound == Bound::kStart ? protocol::ListOffsetsTimestamp::kEarliest
-                                                   : protocol::ListOffsetsTimestamp::kLatest;
-      if (bound == Bound::kEnd && source_.identity.is_taffrail)
-        partition.unknown_tags.add(protocol::kConfirmedEndTag, "");
-    }
+    for (int32_t index = 0; const client::LeaderView& leader : topic.leaders)
+      queries.try_emplace(leader.broker, time, bound == Bound::kLastStable)
+          .first->second.add({name, index++}, leader.epoch,
+                             bound == Bound::kEnd && source_.identity.is_taffrail);
   }
-  for_each_broker(task, keys_of(requests), [&](Task& child, BrokerId broker) {
-    protocol::ListOffsetsRequest& request = requests.at(broker);
-    if (bound == Bound::kLastStable)
-      request.isolation_level = protocol::IsolationLevel::kReadCommitted;
+  for_each_broker(task, keys_of(queries), [&](Task& child, BrokerId broker) {
+    const client::OffsetQuery& query = queries.at(broker);
+    Result<protocol::ListOffsetsResponse> response;
     const Result<> asked = ask_broker(broker, [&]() -> Result<> {
-      keep_offsets(TRY(cluster().call(child, broker, request, deadline())), all);
+      response = TRY(cluster().call(child, broker, query.request(), deadline()));
       return {};
     });
-    if (!asked)
-      for (const auto& topic : request.topics) all[topic.name] = std::unexpected(asked.error());
+    if (!asked) response = std::unexpected(asked.error());
+    const auto found = query.offsets(response);
+    for (size_t i = 0; i < found.size(); ++i) {
+      const client::TopicPartition& at = query.partitions()[i];
+      auto& offsets = all.at(at.topic);
+      if (offsets && found[i])
+        (*offsets)[static_cast<size_t>(at.partition)] = Offset(found[i]->offset);
+      else if (offsets)
+        offsets = std::unexpected(found[i].error());
+    }
   });
   for (auto& [name, offsets] : all)
     if (offsets && std::ranges::min(*offsets) < Offset(0))
@@ -255,28 +242,25 @@ Result<SourceConfigs> Reader::read_configs(Task& task, protocol::ConfigResourceT
   const auto keys = of_topics ? std::optional(configs_to_read()) : std::nullopt;
   SourceConfigs all;
   for (const auto& piece : in_pieces(names, names_per_request(cluster().runtime()))) {
-    protocol::DescribeConfigsRequest request;
-    for (const std::string& name : piece) request.resources.push_back({type, name, keys});
-    const auto response = TRY(chosen_->call(task, request, deadline()));
+    client::ConfigQuery query(type, keys);
+    for (const std::string& name : piece) query.add(name);
+    const auto response = TRY(chosen_->call(task, query.request(), deadline()));
     first_schema_id_ = response.first_schema_id;
-    for (const auto& result : response.results) {
-      if (!names.contains(result.resource_name)) continue;
-      ConfigMap configs;
-      for (const auto& config : result.configs) {
-        const bool counts =
-            of_topics || config.config_source == protocol::ConfigSource::kGroupConfig;
-        if (counts && config.value) configs[config.name] = *config.value;
+    const auto described = query.configs(response);
+    for (size_t i = 0; i < piece.size(); ++i) {
+      Result<ConfigMap>& out = all[piece[i]];
+      if (!described[i]) {
+        out = std::unexpected(described[i].error());
+        continue;
       }
-      Result<ConfigMap>& out = all[result.resource_name];
-      if (result.error_code != ErrorCode::kNone)
-        out = std::unexpected(client::kafka_error(result.error_code, "DescribeConfigs"));
-      else if (of_topics && !states_retention(configs))
+      for (const auto& config : *described[i])
+        if (config.value &&
+            (of_topics || config.config_source == protocol::ConfigSource::kGroupConfig))
+          (*out)[config.name] = *config.value;
+      if (of_topics && !states_retention(*out))
         out = fail(Errc::kCorrupt, "the response lacks the topic's retention");
-      else
-        out = std::move(configs);
     }
   }
-  if (all.size() != names.size()) return client::mismatched_response("DescribeConfigs");
   return all;
 }
 

@@ -11,6 +11,9 @@ namespace taffrail {
 
 struct MirrorReply;
 struct MirrorRequest;
+template <class Request, class Reply>
+struct PrivateRequests;
+using MirrorRequests = PrivateRequests<MirrorRequest, MirrorReply>;
 
 /// One mirror's figures, over the partitions that a shard leads.
 struct MirrorFigures {
@@ -25,6 +28,7 @@ struct MirrorFigures {
 class Mirrors {
  public:
   virtual ~Mirrors() = default;
+  virtual const MirrorRequests& requests() const = 0;
   /// Takes the request to the shards and brokers that it concerns. The caller checks the rights.
   virtual MirrorReply serve(Task& task, const MirrorRequest& request) = 0;
   /// By the mirror's name.

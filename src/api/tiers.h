@@ -9,6 +9,9 @@ namespace taffrail {
 
 struct TierReply;
 struct TierRequest;
+template <class Request, class Reply>
+struct PrivateRequests;
+using TierRequests = PrivateRequests<TierRequest, TierReply>;
 
 struct TierFigures {
   uint64_t uploaded_bytes = 0;
@@ -28,6 +31,7 @@ struct TierFigures {
 class Tiers {
  public:
   virtual ~Tiers() = default;
+  virtual const TierRequests& requests() const = 0;
   /// Takes the request to the shards and nodes that it concerns. The caller checks the rights.
   virtual TierReply serve(Task& task, const TierRequest& request) = 0;
   /// Whether the cluster has an archive, a restore, or a topic that is uploaded or paused.

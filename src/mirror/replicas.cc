@@ -3,6 +3,7 @@
 #include <set>
 
 #include "mirror/copy/copier.h"
+#include "mirror/service.h"
 #include "partition/mirror/mirroring.h"
 
 namespace taffrail::mirror {
@@ -47,8 +48,9 @@ std::vector<const TopicRecord*> selected_topics(const ClusterImage& image,
   return topics;
 }
 
-MirrorReply report_replicas(BrokerContext& shard, const Copier* copier,
-                            const MirrorRequest& request) {
+Result<MirrorReply> report_replicas(Task& /*task*/, BrokerContext& shard,
+                                    const MirrorRequest& request, Instant /*deadline*/) {
+  const Copier* copier = Service::of(shard).copier();
   MirrorReply reply;
   for (const TopicRecord* topic : selected_topics(shard.controller().image(), request))
     for (int32_t p = 0; p < std::ssize(topic->partitions); ++p) {
@@ -61,8 +63,9 @@ MirrorReply report_replicas(BrokerContext& shard, const Copier* copier,
   return reply;
 }
 
-MirrorReply complete_replicas(BrokerContext& shard, const Copier* copier,
-                              const MirrorRequest& request) {
+Result<MirrorReply> complete_replicas(Task& /*task*/, BrokerContext& shard,
+                                      const MirrorRequest& request, Instant /*deadline*/) {
+  const Copier* copier = Service::of(shard).copier();
   for (const MirrorPartition& done : request.partitions) {
     const Partition* partition = shard.find_partition(done.key);
     if (partition == nullptr || copier == nullptr) continue;
@@ -74,29 +77,30 @@ MirrorReply complete_replicas(BrokerContext& shard, const Copier* copier,
         {done.term, done.state.serial},
         {done.source_start, done.source_end, done.state.gap_end, done.time});
   }
-  return {};
+  return MirrorReply{};
 }
 
-MirrorReply append_to_replica(Task& task, BrokerContext& shard, const MirrorRequest& request,
-                              Instant deadline) {
+Result<MirrorReply> append_to_replica(Task& task, BrokerContext& shard,
+                                      const MirrorRequest& request, Instant deadline) {
   using enum protocol::ErrorCode;
   const MirrorPartition& given = request.partitions.front();
   const Fault not_ready{PartitionFault::kNotLeader, "This broker does not lead the partition."};
   Partition* partition = shard.find_partition(given.key);
   if (partition == nullptr) return reply_of_fault(not_ready);
   if (!partition->mirroring().wanted().follows(CopyOrigin::kTrash))
-    return {kPolicyViolation, "The topic is not being undeleted."};
+    return MirrorReply{kPolicyViolation, "The topic is not being undeleted."};
   const std::optional<MirrorTicket> ticket = partition->mirroring().ticket();
   if (!ticket) return reply_of_fault(not_ready);
   // After an unclean election, the lost batches would otherwise pass for a gap.
   if (partition->view().log_end < given.end) {
     if (auto fault = partition->confirm_leads(task, deadline)) return reply_of_fault(*fault);
-    return {kOffsetOutOfRange, "The partition has lost records that were copied before."};
+    return MirrorReply{kOffsetOutOfRange,
+                       "The partition has lost records that were copied before."};
   }
   // Mirroring::append() would ignore a cut batch, as it must at the end of a fetch.
   for (ByteView rest = as_bytes(request.batches); !rest.empty();) {
     const Result<BatchView> batch = BatchView::parse(rest);
-    if (!batch) return {kInvalidRecord, batch.error().message};
+    if (!batch) return MirrorReply{kInvalidRecord, batch.error().message};
     rest = rest.subspan(batch->size_bytes());
   }
   if (auto fault = partition->mirroring().append(*ticket, Slice(as_bytes(request.batches))))
@@ -104,7 +108,7 @@ MirrorReply append_to_replica(Task& task, BrokerContext& shard, const MirrorRequ
   const Offset end = partition->view().log_end;
   while (partition->view().high_watermark < end) {
     if (shard.runtime().now() >= deadline || !shard.runtime().sleep_for(task, 1_ms))
-      return {kRequestTimedOut, "The batches were not committed in time."};
+      return MirrorReply{kRequestTimedOut, "The batches were not committed in time."};
     partition = shard.find_partition(given.key);
     if (partition == nullptr || partition->mirroring().ticket() != ticket)
       return reply_of_fault(not_ready);
@@ -115,7 +119,7 @@ MirrorReply append_to_replica(Task& task, BrokerContext& shard, const MirrorRequ
     if (!moved) return reply_of_fault(moved.error());
     report.start = *moved;
   }
-  return {.partitions = {std::move(report)}};
+  return MirrorReply{.partitions = {std::move(report)}};
 }
 
 }  // namespace taffrail::mirror

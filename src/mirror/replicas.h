@@ -6,21 +6,19 @@
 
 namespace taffrail::mirror {
 
-class Copier;
-
 /// The existing topics that the request selects, each once, in the order of their ids.
 std::vector<const TopicRecord*> selected_topics(const ClusterImage& image,
                                                 const MirrorRequest& request);
 
-/// Serves kReport. `copier` is null while the cluster has had no mirror.
-MirrorReply report_replicas(BrokerContext& shard, const Copier* copier,
-                            const MirrorRequest& request);
+/// Serves kReport.
+Result<MirrorReply> report_replicas(Task& /*task*/, BrokerContext& shard,
+                                    const MirrorRequest& request, Instant /*deadline*/);
 /// Serves kComplete. A partition that misses it completes the next round.
-MirrorReply complete_replicas(BrokerContext& shard, const Copier* copier,
-                              const MirrorRequest& request);
+Result<MirrorReply> complete_replicas(Task& /*task*/, BrokerContext& shard,
+                                      const MirrorRequest& request, Instant /*deadline*/);
 /// Serves kAppend, whose one partition names the `end` that the client has seen committed, and as
 /// `source_start` the offset below which records are to be deleted.
-MirrorReply append_to_replica(Task& task, BrokerContext& shard, const MirrorRequest& request,
-                              Instant deadline);
+Result<MirrorReply> append_to_replica(Task& task, BrokerContext& shard,
+                                      const MirrorRequest& request, Instant deadline);
 
 }  // namespace taffrail::mirror

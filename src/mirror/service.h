@@ -20,6 +20,9 @@ class Rounds;
 /// The service of the links between brokers that carries a MirrorRequest.
 inline constexpr const char* kPeerService = "mirror";
 
+/// A source's name becomes part of a path. Errors: kInvalid.
+Result<> check_source_name(const std::string& name);
+
 class Service final : public Mirrors {
  public:
   /// See Node::set_mirror_sources().
@@ -32,6 +35,7 @@ class Service final : public Mirrors {
 
   BrokerContext& broker() const { return broker_; }
   Copier* copier() const { return copier_.get(); }  ///< Null before the first mirror.
+  Rounds* rounds() const { return rounds_.get(); }  ///< The same, and null except on shard 0.
   void set_sources(ReadSource read);
   /// Reads a source's file anew, by way of shard 0. Errors: kNotFound, kInvalid, kCancelled.
   Result<client::ClusterOptions> read_source(Task& task, const std::string& name);
@@ -44,21 +48,18 @@ class Service final : public Mirrors {
   /// Ends all fibers and connections. Call it before the partitions stop.
   void stop(Task& task);
 
+  const MirrorRequests& requests() const override;
   MirrorReply serve(Task& task, const MirrorRequest& request) override;
   std::map<std::string, MirrorFigures> figures() const override;
   /// Answers kPeerService on shard 0. It passes no request on to another node.
   Result<Slice> serve_peer(Task& task, ByteView body);
-  /// serve() on any node, this one included. A failed call is an error in the reply.
+  /// Runs a request on any node, this one included. A failed call is an error in the reply.
   MirrorReply ask(Task& task, BrokerId node, const MirrorRequest& request);
   /// Sends kReport to the brokers at once. The reply has each partition of `topics` once, in the
   /// order of their keys, as the leader of the highest term sees it.
   MirrorReply survey(Task& task, const std::vector<TopicId>& topics, Instant deadline);
 
  private:
-  MirrorReply serve_on_shards(Task& task, const MirrorRequest& request);
-  Result<MirrorReply> serve_here(Task& task, const MirrorRequest& request, Instant deadline);
-  Result<MirrorReply> describe(Task& task, const MirrorRequest& request, Instant deadline);
-
   BrokerContext& broker_;
   bool is_registered_ = false;
   bool is_stopped_ = false;

@@ -21,7 +21,7 @@ class Part {
   /// The metadata, or a partition's leadership or role, has changed. Neither waits.
   virtual void on_applied() {}
   virtual void on_partition(Partition& /*partition*/) {}
-  /// Serves one of its own actions.
+  /// Serves the actions that tier/actions.cc gives to this part.
   virtual Result<TierReply> serve(Task& task, const TierRequest& request, Instant deadline) = 0;
   /// Adds what it knows to an answer to kReport.
   virtual void report(TierReply& /*reply*/) const {}
@@ -46,9 +46,17 @@ class Cold : public Part, public ColdReads {};
 class Shard {
  public:
   virtual ~Shard() = default;
+  static Shard& of(BrokerContext& broker);
+  /// Starts the parts if they do not run yet. Errors: kUnavailable while the node starts or stops.
+  virtual Result<> start() = 0;
   virtual BrokerContext& broker() = 0;
   virtual Buckets& buckets() = 0;
   virtual Cold& cold() = 0;
+  virtual Part& uploader() = 0;
+  virtual Part& backups() = 0;
+  virtual Part& restorer() = 0;
+  /// Calls Part::report() of all parts.
+  virtual void report(TierReply& reply) const = 0;
   /// It is held while a restore begins, and while a line is purged.
   virtual Mutex& restore_gate() = 0;
   /// These work on this shard, by way of shard 0.
@@ -61,11 +69,11 @@ class Shard {
   virtual TierReply ask_all(Task& task, const TierRequest& request) = 0;
 };
 
-std::unique_ptr<Buckets> make_buckets(Shard& shard);  ///< kCheck, kProbe.
-std::unique_ptr<Part> make_uploader(Shard& shard);    ///< kReport, kUpload.
-std::unique_ptr<Cold> make_cold(Shard& shard);        ///< kVerify.
-std::unique_ptr<Part> make_backups(Shard& shard);     ///< All other actions.
-std::unique_ptr<Part> make_restorer(Shard& shard);    ///< kRestore.
+std::unique_ptr<Buckets> make_buckets(Shard& shard);
+std::unique_ptr<Part> make_uploader(Shard& shard);
+std::unique_ptr<Cold> make_cold(Shard& shard);
+std::unique_ptr<Part> make_backups(Shard& shard);
+std::unique_ptr<Part> make_restorer(Shard& shard);
 
 /// Whether the topic belongs in the bucket, by its effective configs.
 bool is_uploaded(const ClusterImage& image, const TopicRecord& topic);

@@ -10,9 +10,9 @@
 #include "api/controller_reports.h"
 #include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
-#include "net/peer_channel.h"
+#include "mirror/service.h"
 #include "runtime/at_once.h"
-#include "runtime/remote.h"
+#include "tier/actions.h"
 #include "tier/parts.h"
 
 namespace taffrail::tier {
@@ -20,50 +20,6 @@ namespace {
 
 using protocol::ErrorCode;
 using RoutedAction = TierRequest::Action;
-
-Duration time_for_request(const TierRequest& request) {
-  return Duration::from_ms(std::clamp(request.timeout_ms, 1, 30'000));
-}
-
-/// An answer that is made at the request's deadline has this long for each hop.
-Duration time_for_hop(const TierRequest& request) {
-  return Duration::from_ms(std::clamp(request.timeout_ms / 8, 1, 250));
-}
-
-ErrorCode code_for_client(Errc code) {
-  switch (code) {
-    case Errc::kTimedOut:
-      return ErrorCode::kRequestTimedOut;
-    case Errc::kNotLeader:
-      return ErrorCode::kNotController;
-    case Errc::kNotFound:
-      return ErrorCode::kResourceNotFound;
-    case Errc::kUnsupported:
-      return ErrorCode::kUnsupportedVersion;
-    case Errc::kInvalid:
-    case Errc::kRefused:
-    case Errc::kExists:
-    case Errc::kCorrupt:
-    case Errc::kTooLarge:
-      return ErrorCode::kInvalidRequest;
-    default:
-      return ErrorCode::kBrokerNotAvailable;
-  }
-}
-
-TierReply reply_or_error(Result<TierReply> result) {
-  if (result) return *std::move(result);
-  const Error& error = result.error();
-  return {code_for_client(error.code), error.message.empty() ? error.text() : error.message};
-}
-
-void join_replies(TierReply& all, TierReply one) {
-  std::ranges::move(one.partitions, std::back_inserter(all.partitions));
-  std::ranges::move(one.queues, std::back_inserter(all.queues));
-  std::ranges::move(one.findings, std::back_inserter(all.findings));
-  all.first_schema_id = std::max(all.first_schema_id, one.first_schema_id);
-  all.hold_ms = std::max(all.hold_ms, one.hold_ms);
-}
 
 // A deposed leader may answer beside its successor, and all shards of a node find the same outage.
 void drop_repeated_answers(TierReply& all) {
@@ -101,6 +57,7 @@ class ShardService final : public Service, public Shard {
   void on_leadership(Partition& partition) override;
   void stop(Task& task) override;
   Result<Slice> serve_peer(Task& task, ByteView body) override;
+  const TierRequests& requests() const override { return kRequests; }
   TierReply serve(Task& task, const TierRequest& request) override;
   bool is_in_use() const override;
   std::optional<TierFigures> figures() const override;
@@ -108,6 +65,11 @@ class ShardService final : public Service, public Shard {
   BrokerContext& broker() override { return broker_; }
   Buckets& buckets() override { return *buckets_; }
   Cold& cold() override { return *cold_; }
+  Part& uploader() override { return *uploader_; }
+  Part& backups() override { return *backups_; }
+  Part& restorer() override { return *restorer_; }
+  Result<> start() override;
+  void report(TierReply& reply) const override;
   Mutex& restore_gate() override { return restore_gate_; }
   const Files& files() override { return files_; }
   Result<std::shared_ptr<void>> reserve(Task& task, ByteCount bytes) override;
@@ -117,17 +79,10 @@ class ShardService final : public Service, public Shard {
   bool has_bucket() const { return !broker_.config().tier.url.empty(); }
   void make_parts();
   void start_parts();
-  /// Runs `body` in a fiber of a shard. A shard that stops does not answer.
-  template <class R>
-  Question<R> start_on(ShardId to, std::function<R(Task&, ShardService&)> body);
   template <class T>
   Result<T> read_on_first(Task& task,
                           std::function<Result<T>(Task&, const std::string&)> Files::* reader,
                           const std::string& name);
-  TierReply ask_node(Task& task, BrokerId node, const TierRequest& request);
-  TierReply serve_on_shards(Task& task, const TierRequest& request);
-  Result<TierReply> serve_here(Task& task, const TierRequest& request, Instant deadline);
-  Part& part_for(RoutedAction action);
 
   BrokerContext& broker_;
   Files node_files_;  ///< Only shard 0 has them.
@@ -151,25 +106,15 @@ class ShardService final : public Service, public Shard {
   std::vector<Part*> parts_;
 };
 
-template <class R>
-Question<R> ShardService::start_on(ShardId to, std::function<R(Task&, ShardService&)> body) {
-  Question<R> question(broker_.runtime());
-  broker_.post(to, [body = std::move(body), answer = question.answer()](BrokerContext& shard) {
-    shard.run("tier/request", [body, answer, &shard](Task& task) {
-      R made = body(task, static_cast<ShardService&>(Service::of(shard)));
-      answer.give(shard.runtime(), std::move(made));
-    });
-  });
-  return question;
-}
-
 template <class T>
 Result<T> ShardService::read_on_first(
     Task& task, std::function<Result<T>(Task&, const std::string&)> Files::* reader,
     const std::string& name) {
-  auto question =
-      start_on<Result<T>>(ShardId(0), [reader, name](Task& t, ShardService& first) -> Result<T> {
-        if (const auto& read = first.node_files_.*reader) return read(t, name);
+  auto question = start_on_shard<Result<T>>(
+      broker_, ShardId(0), kRequests.fiber,
+      [reader, name](Task& t, BrokerContext& first) -> Result<T> {
+        if (const auto& read = static_cast<ShardService&>(Service::of(first)).node_files_.*reader)
+          return read(t, name);
         return fail(Errc::kInvalid, "this node cannot read files");
       });
   return TRY(question.wait(task, broker_.runtime().now() + 10_s));
@@ -181,11 +126,7 @@ void ShardService::make_parts() {
     return read_on_first(task, &Files::read, path);
   };
   files_.source = [this](Task& task, const std::string& name) -> Result<TierConfig> {
-    // The name becomes part of a path.
-    if (bad_topic_name(name))
-      return fail(
-          Errc::kInvalid,
-          "the name of a source may have only letters, digits, dots, underscores and hyphens");
+    TRY(mirror::check_source_name(name));
     return read_on_first(task, &Files::source, name);
   };
   buckets_ = make_buckets(*this);
@@ -264,83 +205,25 @@ TierReply ShardService::serve(Task& task, const TierRequest& request) {
     return {ErrorCode::kUnsupportedVersion,
             "Backups and tiered storage need taffrail.version 5, which the cluster reaches once "
             "every broker runs version 0.5 or later."};
-  BrokerId node = request.action < RoutedAction::kProbe ? broker_.controller().leader() : kNoBroker;
-  if (request.action == RoutedAction::kVerify) {
-    const Leadership* known =
-        request.partitions.empty() ? nullptr : broker_.leaders().find(request.partitions[0].key);
-    node = known == nullptr ? kNoBroker : known->leader;
-  }
-  return ask_node(task, node == kNoBroker ? broker_.id() : node, request);
-}
-
-TierReply ShardService::ask_node(Task& task, BrokerId node, const TierRequest& request) {
-  if (node == broker_.id()) return serve_on_shards(task, request);
-  const Chain body{Slice(as_bytes(encode_tier(request)))};
-  const Instant deadline =
-      broker_.runtime().now() + time_for_request(request) + time_for_hop(request) * 2;
-  const Result<Slice> answer = broker_.channel().call(task, node, kPeerService, body, deadline);
-  if (answer) return reply_or_error(decode_tier<TierReply>(*answer));
-  return {ErrorCode::kBrokerNotAvailable,
-          fmt::format("node {} does not answer: {}", node.value, answer.error().text())};
+  return kRequests.serve(task, broker_, request);
 }
 
 Result<Slice> ShardService::serve_peer(Task& task, ByteView body) {
   if (!is_registered_ || is_stopped_)
     return fail(Errc::kUnavailable, "this node is starting or stopping");
-  const TierRequest request = TRY(decode_tier<TierRequest>(body));
-  return Slice(as_bytes(encode_tier(serve_on_shards(task, request))));
+  return kRequests.serve_peer(task, broker_, body);
 }
 
-// All work is done by fibers of the shards, which end before the parts stop.
-TierReply ShardService::serve_on_shards(Task& task, const TierRequest& request) {
-  Runtime& runtime = broker_.runtime();
-  std::vector<ShardId> shards{ShardId(0)};
-  if (request.action == RoutedAction::kVerify) {
-    if (request.partitions.size() != 1 || request.partitions[0].key.partition < 0)
-      return {ErrorCode::kInvalidRequest, "A verification must name one partition."};
-    shards = {shard_of(request.partitions[0].key, runtime.shape())};
-  } else if (request.action > RoutedAction::kProbe) {
-    for (uint32_t i = 1; i < runtime.shard_count(); ++i) shards.push_back(ShardId(i));
-  }
-  const Instant deadline = runtime.now() + time_for_request(request);
-  const auto shared = std::make_shared<const TierRequest>(request);
-  std::vector<Question<TierReply>> questions;
-  for (const ShardId shard : shards)
-    questions.push_back(
-        start_on<TierReply>(shard, [shared, deadline](Task& t, ShardService& there) {
-          return reply_or_error(there.serve_here(t, *shared, deadline));
-        }));
-  TierReply all;
-  for (Question<TierReply>& question : questions) {
-    TierReply one = reply_or_error(question.wait(task, deadline + time_for_hop(request)));
-    if (one.error != ErrorCode::kNone || questions.size() == 1) return one;
-    join_replies(all, std::move(one));
-  }
-  return all;
-}
-
-Part& ShardService::part_for(RoutedAction action) {
-  if (action == RoutedAction::kCheck || action == RoutedAction::kProbe) return *buckets_;
-  if (action == RoutedAction::kReport || action == RoutedAction::kUpload) return *uploader_;
-  if (action == RoutedAction::kVerify) return *cold_;
-  return action == RoutedAction::kRestore ? *restorer_ : *backups_;
-}
-
-Result<TierReply> ShardService::serve_here(Task& task, const TierRequest& request,
-                                           Instant deadline) {
-  if (!is_registered_) return fail(Errc::kUnavailable, "this node is starting");
+Result<> ShardService::start() {
+  if (!is_registered_ || is_stopped_)
+    return fail(Errc::kUnavailable,
+                is_stopped_ ? "this node is stopping" : "this node is starting");
   start_parts();
-  if (request.action < RoutedAction::kProbe && request.action != RoutedAction::kVerify) {
-    // An empty change is answered once a majority has confirmed the leader, and this shard has
-    // applied that leader's log.
-    TRY(broker_.controller().submit(task, AlterConfigsCommand{}, deadline));
-    if (broker_.controller().leader() != broker_.id())
-      return fail(Errc::kNotLeader, "the metadata has another leader");
-  }
-  TierReply reply = TRY(part_for(request.action).serve(task, request, deadline));
-  if (request.action == RoutedAction::kReport)
-    for (const Part* part : parts_) part->report(reply);
-  return reply;
+  return {};
+}
+
+void ShardService::report(TierReply& reply) const {
+  for (const Part* part : parts_) part->report(reply);
 }
 
 TierReply ShardService::ask_all(Task& task, const TierRequest& request) {
@@ -355,7 +238,7 @@ TierReply ShardService::ask_all(Task& task, const TierRequest& request) {
       answers[node] = {ErrorCode::kBrokerNotAvailable, "the node is down, so it was not checked"};
   const auto ask = [&](Task& t, BrokerId node) -> Result<> {
     const TierRequest own = request_for_node(broker_.controller().image(), request, node);
-    answers[node] = ask_node(t, node, own);
+    answers[node] = kRequests.ask(t, broker_, node, own);
     return {};
   };
   (void)for_each_at_once(task, runtime, "tier/ask", std::span(live), live.size(), ask,
@@ -363,7 +246,7 @@ TierReply ShardService::ask_all(Task& task, const TierRequest& request) {
   TierReply all;
   for (auto& [node, answer] : answers)
     if (answer.error == ErrorCode::kNone)
-      join_replies(all, std::move(answer));
+      kRequests.join(all, std::move(answer));
     else
       all.findings.push_back({is_probe ? "bucket unreachable" : "no answer",
                               fmt::format("node {}", node.value), answer.message, is_probe});
@@ -372,6 +255,8 @@ TierReply ShardService::ask_all(Task& task, const TierRequest& request) {
 }
 
 }  // namespace
+
+Shard& Shard::of(BrokerContext& broker) { return static_cast<ShardService&>(Service::of(broker)); }
 
 std::unique_ptr<Service> make_service(BrokerContext& broker) {
   return std::make_unique<ShardService>(broker);

@@ -13,10 +13,12 @@
 #include "controller/field_lister.h"
 #include "controller/mirror/layouts.h"
 #include "controller/tier/layouts.h"
+#include "mirror/actions.h"
 #include "partition/mirror/state.h"
 #include "sim/kafka/kafka_faults.h"
 #include "sim/kafka/run/settings.h"
 #include "support/generated_table.h"
+#include "tier/actions.h"
 
 namespace taffrail::internals {
 namespace {
@@ -111,6 +113,32 @@ TEST(Internals, ListTheLayoutsOfMessages) {
   expect_structures("trash structures", list_trash_fields());
   expect_structures("mirror structures", list_mirror_fields());
   expect_structures("bucket structures", tier_structures());
+}
+
+std::string table_of_actions(const auto& requests) {
+  const std::map<Sender, const char*> senders{
+      {Sender::kAnyone, "any client"},
+      {Sender::kDescribe, "Describe on the cluster"},
+      {Sender::kDescribeAndConfigs, "Describe and DescribeConfigs on the cluster"},
+      {Sender::kAlter, "Alter on the cluster"},
+      {Sender::kSuperUser, "a super user"},
+      {Sender::kBroker, "a broker"}};
+  const std::map<RunsOn, const char*> places{
+      {RunsOn::kAskedNode, "the asked node"},
+      {RunsOn::kEveryShard, "every shard of the asked node"},
+      {RunsOn::kAskedReplica, "the asked node's replica of the partition"},
+      {RunsOn::kPartitionLeader, "the partition's leader"},
+      {RunsOn::kMetadataLeader, "the metadata's leader"}};
+  std::string table = "| number | action | needs | runs on | audited |\n|---|---|---|---|---|\n";
+  for (const auto& row : requests.actions)
+    table += fmt::format("| {} | {} | {} | {} | {} |\n", static_cast<int>(row.action), row.name,
+                         senders.at(row.sender), places.at(row.place), row.audit ? "yes" : "no");
+  return table;
+}
+
+TEST(Internals, ListTheActionsOfPrivateRequests) {
+  expect_table(kFormatsPage, "mirror actions", table_of_actions(mirror::kRequests));
+  expect_table(kFormatsPage, "bucket actions", table_of_actions(tier::kRequests));
 }
 
 /// The name of the table that lists a setting.

@@ -125,6 +125,7 @@ struct MirrorOffset {
 };
 
 struct MirrorRequest {
+  /// mirror/actions.cc says who may send each, and where it runs. The numbers are released.
   enum class Action : int8_t {
     kIdentify,    ///< Only MirrorReply::identity.
     kList,        ///< The current mirrors and topics, from the metadata alone.
@@ -135,10 +136,9 @@ struct MirrorRequest {
     kForks,       ///< The source's answer to kDescribe, by the file `change.mirror.spec.source`.
     kAccess,      ///< This cluster's users, rules and quotas.
     kAppend,      ///< Gives `batches` to the one of `partitions`, at its leader.
-    // Only brokers send the rest.
-    kReach,     ///< The identity of the source `change.mirror.spec.source`, as seen from there.
-    kReport,    ///< The partitions that the broker leads.
-    kComplete,  ///< A round has completed for `partitions`.
+    kReach,       ///< The identity of the source `change.mirror.spec.source`, as seen from there.
+    kReport,      ///< The partitions that the broker leads.
+    kComplete,    ///< A round has completed for `partitions`.
     /// The offsets and queues in the mirror's topics that predate `round`, unless they are in use
     /// here. The reply's `partitions` are the coordinators that have answered.
     kOlderOffsets,

@@ -59,6 +59,7 @@ struct TierFinding {
 };
 
 struct TierRequest {
+  /// tier/actions.cc says who may send each, and where it runs. The numbers are released.
   enum class Action : int8_t {
     kLines = -1,  ///< Only the findings about lost lines, once the search for them has ended.
     kStatus,
@@ -71,7 +72,6 @@ struct TierRequest {
     kClaim,
     kPurge,
     kRestore,
-    // Only brokers send the rest.
     kProbe,
     kReport,
     kStarts,

@@ -99,9 +99,11 @@ MirrorRemark remark_on_refused_copy(const std::string& name, protocol::ErrorCode
 
 }  // namespace
 
-MirrorReply commit_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request) {
+Result<MirrorReply> commit_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request,
+                                   Instant deadline) {
   using protocol::ErrorCode;
-  const Instant deadline = handlers::deadline_in(broker.runtime(), request.timeout_ms / 10 * 9);
+  // The reply must tell of the groups that have answered.
+  deadline = deadline - Duration::from_ms(request.timeout_ms / 10);
   std::map<std::pair<std::string, TopicId>, std::vector<MirrorOffset>> calls;
   for (const MirrorOffset& one : request.offsets) calls[{one.group, one.key.topic}].push_back(one);
   std::vector<std::pair<std::string, handlers::Asked<group::Answer>>> asked;

@@ -45,8 +45,8 @@ MirrorReply older_offsets(BrokerContext& shard, const std::string& mirror_name, 
 
 }  // namespace
 
-MirrorReply list_older_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request,
-                               Instant deadline) {
+Result<MirrorReply> list_older_offsets(Task& task, BrokerContext& broker,
+                                       const MirrorRequest& request, Instant deadline) {
   const auto ask = [name = request.mirror, round = request.round](BrokerContext& there,
                                                                   auto reply) {
     reply(older_offsets(there, name, round));

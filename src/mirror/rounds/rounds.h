@@ -32,9 +32,10 @@ std::unique_ptr<Rounds> make_rounds(Service& service);
 /// Serves kCheck, on shard 0 of any node. It changes nothing.
 MirrorReply check_mirror(Task& task, Service& service, const MirrorRequest& request);
 /// Serves kOlderOffsets on any shard.
-MirrorReply list_older_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request,
-                               Instant deadline);
+Result<MirrorReply> list_older_offsets(Task& task, BrokerContext& broker,
+                                       const MirrorRequest& request, Instant deadline);
 /// Serves kCommit and kCheckQueues on any shard, and takes each group to its coordinator's shard.
-MirrorReply commit_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request);
+Result<MirrorReply> commit_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request,
+                                   Instant deadline);
 
 }  // namespace taffrail::mirror

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "api/quorum.h"
 #include "controller/configs/group_configs.h"
 #include "mirror/rounds/access.h"
 #include "mirror/rounds/configs.h"
@@ -101,8 +102,8 @@ Names Round::names_to_sync(const Listing& listing) {
 Result<Listing> Round::sync(Task& task, const Listing& listing) {
   using Type = protocol::ConfigResourceType;
   const Mutex::Lock alone = TRY(progress_.syncing.lock(task, limit_));
-  // An earlier change may have timed out. After this empty one, it is in the image or is lost.
-  TRY(broker_.controller().submit(task, AlterConfigsCommand{}, deadline_in(kSyncTimeout)));
+  // An earlier change may have timed out. After this wait, it is in the image or is lost.
+  TRY(handlers::await_current_image(task, broker_, deadline_in(kSyncTimeout)));
   const Names names = names_to_sync(listing);
   // The configs of groups name topics, and belong to no topic, so a prefix cannot keep them apart.
   Names groups;

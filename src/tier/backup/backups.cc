@@ -105,8 +105,6 @@ class Backups final : public Part {
 
   Result<TierReply> serve(Task& task, const TierRequest& request, Instant deadline) override {
     if (scope_.cancelled()) return fail(Errc::kUnavailable, "this node is stopping");
-    if (request.action >= Action::kStarts)
-      return serve_cut_step(task, shard_.broker(), request, deadline);
     Steward steward{shard_, leading_term(shard_.broker()), deadline};
     if (steward.term == Term{}) return fail(Errc::kNotLeader, "the metadata has another leader");
     if (request.action == Action::kStatus) return status(task, steward);
@@ -341,6 +339,7 @@ class Backups final : public Part {
       TRY(steward.open(task));
       TRY(expire_one(task, steward, request.name));
     } else {
+      CHECK(request.action == Action::kPurge, "every action of the backups has its branch");
       const uint64_t line = parse_number<uint64_t>(request.name, 16).value_or(0);
       if (line == 0) return fail(Errc::kInvalid, "a line is named by 16 hexadecimal digits");
       TRY(steward.open(task));

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "admin/mirror/mirrors.h"
+#include "admin/mirror/site.h"
 #include "admin/trash.h"
 #include "admin/undelete_space.h"
 #include "base/internal_topics.h"
@@ -408,15 +409,8 @@ Result<> Undeletion::fill(Task& task, const MirrorTopic& topic) {
     return std::unexpected(done.error());
   // Producers do not retry what a leader refuses before it has learnt of the change. The copy is
   // complete even if a leader does not answer.
-  const MirrorRequest question{MirrorRequest::Action::kDescribe, {}, {topic.id}};
-  const auto has_learnt = [&](const MirrorPartition& partition) {
-    return partition.state.serial > topic.mirror.serial;
-  };
-  for (const Instant deadline = soon(); cluster_.runtime().now() < deadline;) {
-    const Result<MirrorReply> seen = ask_about_mirrors(task, cluster_, question, deadline);
-    if (seen && std::ranges::all_of(seen->partitions, has_learnt)) break;
-    TRY(cluster_.runtime().sleep_for(task, 20_ms));
-  }
+  const Result<MirrorReply> known = MirrorSite(cluster_, soon()).await_roles(task, {{topic}});
+  if (!known && known.error().code == Errc::kCancelled) return std::unexpected(known.error());
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/ids.h"
 #include "group/topics.h"
 #include "protocol/errors.h"
 #include "protocol/messages/mirror_tags.h"
@@ -18,6 +19,7 @@ inline constexpr protocol::ErrorCode kGroupHasMoved = protocol::ErrorCode::kNonE
 
 /// A mirror counts the rounds of a term from 1, and a restore has round 0. Members do not keep a
 /// restore out, because they cannot have read its topics.
+constexpr int64_t round_of_restore(Term term) { return term.value << 32; }
 constexpr bool is_round_of_restore(int64_t round) {
   return round > 0 && static_cast<uint32_t>(round) == 0;
 }

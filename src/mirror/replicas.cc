@@ -3,6 +3,7 @@
 #include <set>
 
 #include "mirror/copy/copier.h"
+#include "mirror/fill/partition_filler.h"
 #include "mirror/service.h"
 #include "partition/mirror/mirroring.h"
 
@@ -26,12 +27,37 @@ MirrorPartition report_of_replica(const Partition& partition) {
   return report;
 }
 
-MirrorReply reply_of_fault(const Fault& fault) {
+Faulty<MirrorPartition> fill_undeleted(Task& task, BrokerContext& shard,
+                                       const MirrorRequest& request, Instant deadline) {
+  const MirrorPartition& given = request.partitions.front();
+  const PartitionFiller filler = TRY(PartitionFiller::open(shard, given.key, CopyOrigin::kTrash));
+  // After an unclean election, the lost batches would otherwise pass for a gap.
+  if (Partition* partition = TRY(filler.partition()); partition->view().log_end < given.end)
+    return std::unexpected(
+        partition->confirm_leads(task, deadline)
+            .value_or(Fault{PartitionFault::kOutOfRange,
+                            "The partition has lost records that were copied before."}));
+  TRY(filler.append(task, Slice(as_bytes(request.batches)), deadline));
+  const Offset end = TRY(filler.await_commit(task, deadline));
+  MirrorPartition report = report_of_replica(*TRY(filler.partition()));
+  report.start = TRY(filler.set_start(task, std::min(given.source_start, end), deadline));
+  return report;
+}
+
+protocol::ErrorCode code_for_undelete(PartitionFault fault) {
   using enum protocol::ErrorCode;
-  return {fault.what == PartitionFault::kBatch      ? kInvalidRecord
-          : fault.what == PartitionFault::kReadOnly ? kPolicyViolation
-                                                    : kNotLeaderOrFollower,
-          fault.message};
+  switch (fault) {
+    case PartitionFault::kBatch:
+      return kInvalidRecord;
+    case PartitionFault::kReadOnly:
+      return kPolicyViolation;
+    case PartitionFault::kOutOfRange:
+      return kOffsetOutOfRange;
+    case PartitionFault::kTimedOut:
+      return kRequestTimedOut;
+    default:
+      return kNotLeaderOrFollower;
+  }
 }
 
 }  // namespace
@@ -82,44 +108,10 @@ Result<MirrorReply> complete_replicas(Task& /*task*/, BrokerContext& shard,
 
 Result<MirrorReply> append_to_replica(Task& task, BrokerContext& shard,
                                       const MirrorRequest& request, Instant deadline) {
-  using enum protocol::ErrorCode;
-  const MirrorPartition& given = request.partitions.front();
-  const Fault not_ready{PartitionFault::kNotLeader, "This broker does not lead the partition."};
-  Partition* partition = shard.find_partition(given.key);
-  if (partition == nullptr) return reply_of_fault(not_ready);
-  if (!partition->mirroring().wanted().follows(CopyOrigin::kTrash))
-    return MirrorReply{kPolicyViolation, "The topic is not being undeleted."};
-  const std::optional<MirrorTicket> ticket = partition->mirroring().ticket();
-  if (!ticket) return reply_of_fault(not_ready);
-  // After an unclean election, the lost batches would otherwise pass for a gap.
-  if (partition->view().log_end < given.end) {
-    if (auto fault = partition->confirm_leads(task, deadline)) return reply_of_fault(*fault);
-    return MirrorReply{kOffsetOutOfRange,
-                       "The partition has lost records that were copied before."};
-  }
-  // Mirroring::append() would ignore a cut batch, as it must at the end of a fetch.
-  for (ByteView rest = as_bytes(request.batches); !rest.empty();) {
-    const Result<BatchView> batch = BatchView::parse(rest);
-    if (!batch) return MirrorReply{kInvalidRecord, batch.error().message};
-    rest = rest.subspan(batch->size_bytes());
-  }
-  if (auto fault = partition->mirroring().append(*ticket, Slice(as_bytes(request.batches))))
-    return reply_of_fault(*fault);
-  const Offset end = partition->view().log_end;
-  while (partition->view().high_watermark < end) {
-    if (shard.runtime().now() >= deadline || !shard.runtime().sleep_for(task, 1_ms))
-      return MirrorReply{kRequestTimedOut, "The batches were not committed in time."};
-    partition = shard.find_partition(given.key);
-    if (partition == nullptr || partition->mirroring().ticket() != ticket)
-      return reply_of_fault(not_ready);
-  }
-  MirrorPartition report = report_of_replica(*partition);
-  if (const Offset start = std::min(given.source_start, end); start > report.start) {
-    const Faulty<Offset> moved = partition->delete_records(task, start, deadline);
-    if (!moved) return reply_of_fault(moved.error());
-    report.start = *moved;
-  }
-  return MirrorReply{.partitions = {std::move(report)}};
+  CHECK(request.partitions.size() == 1, "the dispatcher has chosen the shard by the partition");
+  Faulty<MirrorPartition> report = fill_undeleted(task, shard, request, deadline);
+  if (!report) return MirrorReply{code_for_undelete(report.error().what), report.error().message};
+  return MirrorReply{.partitions = {*std::move(report)}};
 }
 
 }  // namespace taffrail::mirror

@@ -69,14 +69,6 @@ std::optional<Refusal> order_seal(const TopicRecord& topic, const TopicMirror& g
   return std::nullopt;
 }
 
-// kCreate has no mirror, so a restore uses that record to name its source, and puts the source's
-// next producer id in `serial`.
-std::optional<int64_t> producer_floor_of_restore(const MirrorChange& change) {
-  if (change.kind != MirrorChange::Kind::kCreate || change.mirror.source.cluster.empty())
-    return std::nullopt;
-  return change.mirror.serial;
-}
-
 // A producer of the source may outlive the switch, and both clusters count ids from the time.
 void skip_producer_ids(const ClusterImage& image, const DecisionContext& context,
                        MirrorFloors& floors, int64_t used = 0) {
@@ -284,7 +276,7 @@ MirrorDecision::Verdict MirrorDecision::decide_kind() {
     if (std::ranges::any_of(topic.mirror.first_offsets, [](int64_t at) { return at < 0; }))
       return invalid_mirror_change("An offset cannot be negative.");
   if (kind == kAdd) return add();
-  if (const auto used = producer_floor_of_restore(change_))
+  if (const auto used = change_.used_producer_ids())
     skip_producer_ids(image_, context_, floors_, *used);
   if (kind == kCreate) return create();
   if (kind == kSeal || kind == kUnseal || (kind == kPromote && name.empty())) return change_roles();

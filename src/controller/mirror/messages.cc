@@ -148,6 +148,16 @@ Result<MirrorChange> decode_mirror_change(const MirrorCommand& command) {
   return decode_mirror_message<MirrorChange>(as_bytes(command.change), kMirrorChangeFields);
 }
 
+MirrorChange MirrorChange::creation_above_producers(const std::string& archive, int64_t used) {
+  CHECK(!archive.empty(), "the archive's name marks the change");
+  return {.kind = Kind::kCreate, .mirror = {.source = {.cluster = archive}, .serial = used}};
+}
+
+std::optional<int64_t> MirrorChange::used_producer_ids() const {
+  if (kind != Kind::kCreate || mirror.source.cluster.empty()) return std::nullopt;
+  return mirror.serial;
+}
+
 MirrorRequest::Action peek_mirror_action(ByteView bytes) {
   using Action = MirrorRequest::Action;
   const bool is_known = bytes.size() > 1 && bytes[1] <= static_cast<uint8_t>(Action::kCommit);

@@ -2,6 +2,7 @@
 // (protocol/messages/mirror_tags.h), and brokers send it to each other.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -65,6 +66,12 @@ struct MirrorChange {
   bool ends_start = false;  ///< Sets MirrorRecord::has_begun.
   std::vector<SetGroupConfigs> groups = {};
   MirrorAccess access = {};
+
+  /// A kCreate that also raises the next producer id above `used`, that of the cluster which wrote
+  /// `archive`. The released layout has no field for it, so it borrows two of the unused `mirror`.
+  static MirrorChange creation_above_producers(const std::string& archive, int64_t used);
+  /// The `used` of such a change. Nothing for any other.
+  std::optional<int64_t> used_producer_ids() const;
 };
 
 /// A partition as its leader sees it.

@@ -54,9 +54,11 @@ class MirrorCheck {
     MirrorRequest question = request_;
     question.action = MirrorRequest::Action::kReach;
     question.timeout_ms = std::min(request_.timeout_ms / 2, 10'000);
-    for_each_broker(task, keys_of(answers), [&](Task& child, BrokerId node) {
-      answers.at(node) = service_.ask(child, node, question);
-    });
+    const Result<> ended =
+        for_each_broker(task, broker_.runtime(), keys_of(answers), [&](Task& child, BrokerId node) {
+          answers.at(node) = service_.ask(child, node, question);
+        });
+    if (!ended) return add(Kind::kSourceFailed, "", "The check was cancelled.");
     reply_.identity = answers.at(broker_.id()).identity;
     for (const auto& [node, answer] : answers)
       if (answer.error != protocol::ErrorCode::kNone)

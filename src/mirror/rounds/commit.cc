@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "api/internal_topics.h"
 #include "api/routing/groups.h"
 #include "api/tier/restoring.h"
 #include "group/mirror_mark.h"
@@ -17,15 +16,15 @@ namespace taffrail::mirror {
 namespace {
 
 bool has_queues_of_others(const ClusterImage& image, const group::Table& table,
-                          const std::string& name, const std::string& mirror_name) {
+                          const std::string& name, const std::string& mirror_name, int64_t round) {
   const auto found = table.shares().find(name);
   if (found == table.shares().end()) return false;
   const group::ShareQueues queues(found->second.queues);
   return std::ranges::any_of(queues.topics(), [&](const auto& one) {
     const TopicRecord* topic = image.find_topic(one.first);
     return topic != nullptr && one.second.keeps_any() &&
-           (mirror_name.empty() ? !handlers::is_being_restored(topic)
-                                : topic->mirror.mirror != mirror_name);
+           (group::is_round_of_restore(round) ? !handlers::is_being_restored(topic)
+                                              : topic->mirror.mirror != mirror_name);
   });
 }
 
@@ -35,7 +34,7 @@ void check_queue_is_copy(BrokerContext& shard, const std::string& name,
   if (groups == nullptr)
     return reply(group::OffsetsReply{protocol::ErrorCode::kNotCoordinator, {}});
   if (groups->coordinator() != nullptr &&
-      has_queues_of_others(shard.controller().image(), groups->table(), name, mirror_name))
+      has_queues_of_others(shard.controller().image(), groups->table(), name, mirror_name, round))
     return reply(group::OffsetsReply{group::kGroupHasMoved, {}});
   std::vector<group::QueueReset> question(1);
   question.front().mirror_round = round;
@@ -182,7 +181,18 @@ std::vector<MirrorOffset> Round::collect_offsets() {
   return offsets;
 }
 
-void Round::commit(Task& task, std::vector<MirrorOffset> offsets, MirrorRequest::Action action) {
+OffsetSender Round::offset_sender() {
+  return {.service = service_,
+          .mirror = mirror_.spec.name,
+          .round = number_,
+          .is_final_round = is_final_ && std::ranges::count(remarks_, Kind::kActiveGroup,
+                                                            &MirrorRemark::kind) == 0,
+          .retries_until = deadline_in(kCommitTimeout),
+          .deadline = limit_,
+          .is_current = [this] { return is_current(); }};
+}
+
+void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
   const Result<Mutex::Lock> alone = progress_.committing.lock(task, limit_);
   // All starts are sent again now and then, because a queue may have been deleted here.
   if (runtime_.now() >= progress_.queue_starts_expire) {
@@ -199,16 +209,20 @@ void Round::commit(Task& task, std::vector<MirrorOffset> offsets, MirrorRequest:
       const auto copied = progress_.queue_starts.find({one.group, one.key, one.since});
       return copied != progress_.queue_starts.end() && copied->second == one.offset;
     });
-  const Instant deadline = deadline_in(kCommitTimeout);
-  client::Backoff pause(runtime_, 10_ms, 200_ms);
-  for (size_t attempt = 0; alone && !offsets.empty() && is_current(); ++attempt) {
-    if (attempt > 0 && (runtime_.now() >= deadline || !runtime_.sleep_for(task, pause.next())))
-      break;
-    ensure_internal_topic(task, broker_, kOffsetsTopic, deadline);
-    offsets = send_offsets(task, offsets, action, attempt);
+  SentOffsets sent;
+  if (alone) {
+    for (const MirrorOffset& one : offsets)
+      if (one.is_queue) progress_.queue_starts.erase({one.group, one.key, one.since});
+    sent = offset_sender().commit(task, std::move(offsets));
+  } else {
+    for (const MirrorOffset& one : offsets) sent.unanswered.insert(one.group);
   }
-  Names failed;
-  for (const MirrorOffset& one : offsets) failed.insert(one.group);
+  // A coordinator also reports success to a round that a newer one has overtaken.
+  if (static_cast<uint32_t>(number_) == progress_.rounds)
+    for (const MirrorOffset& one : sent.stored)
+      if (one.is_queue) progress_.queue_starts[{one.group, one.key, one.since}] = one.offset;
+  std::ranges::move(sent.refusals, std::back_inserter(remarks_));
+  const std::set<std::string>& failed = sent.unanswered;
   for (const std::string& name : failed)
     remarks_.push_back(
         {Kind::kNotCopied, name, -1,
@@ -220,16 +234,13 @@ void Round::commit(Task& task, std::vector<MirrorOffset> offsets, MirrorRequest:
   if (!failed.empty() || !is_whole_) has_all_offsets_ = false;
 }
 
-// Configs belong to a name, so the source's filter would skip the jobs of a local queue.
 void Round::spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed) {
-  if (changed.empty()) return;
-  std::vector<MirrorOffset> questions;
-  questions.reserve(changed.size());
-  for (const SetGroupConfigs& one : changed) questions.push_back({one.group});
-  Remarks earlier = std::exchange(remarks_, {});
-  commit(task, std::move(questions), MirrorRequest::Action::kCheckQueues);
+  SentOffsets found = offset_sender().find_local_queues(task, changed);
+  if (!found.unanswered.empty()) has_all_offsets_ = false;
+  for (const std::string& name : found.unanswered)
+    found.refusals.push_back({Kind::kNotCopied, name});
   Names spared;
-  for (MirrorRemark& remark : std::exchange(remarks_, std::move(earlier))) {
+  for (MirrorRemark& remark : found.refusals) {
     const std::string& name = *spared.insert(remark.subject).first;
     remark.text = remark.kind == Kind::kMovedGroup
                       ? fmt::format(
@@ -240,55 +251,6 @@ void Round::spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed
     sync_remarks_.push_back(std::move(remark));
   }
   std::erase_if(changed, [&](const SetGroupConfigs& one) { return spared.contains(one.group); });
-}
-
-std::vector<MirrorOffset> Round::send_offsets(Task& task, const std::vector<MirrorOffset>& offsets,
-                                              MirrorRequest::Action action, size_t attempt) {
-  std::map<BrokerId, std::vector<MirrorOffset>> by_broker;
-  for (const MirrorOffset& one : offsets) {
-    if (!one.key.topic.is_zero() && find_following(one.key.topic, one.since) == nullptr) continue;
-    const std::optional<PartitionKey> key = handlers::coordinator_of(broker_, one.group);
-    if (!key) return offsets;
-    // A node that is only a controller may not hear of leaders.
-    const BrokerId leader = handlers::leader_of(broker_, *key).first;
-    const std::vector<ReplicaId>& replicas = image().find_partition(*key)->replicas;
-    by_broker[leader != kNoBroker ? leader : replicas[attempt % replicas.size()].node].push_back(
-        one);
-  }
-  std::vector<MirrorOffset> left;
-  MirrorRequest blank{.action = action, .mirror = mirror_.spec.name, .round = number_};
-  blank.is_final_round =
-      is_final_ && std::ranges::count(remarks_, Kind::kActiveGroup, &MirrorRemark::kind) == 0;
-  const size_t most = drawn_limit(runtime_, "mirror.pieces", size_t{1000}, 2);
-  std::set<std::pair<std::string, Kind>> remarked;
-  for_each_broker(task, keys_of(by_broker), [&](Task& child, BrokerId coordinator) {
-    MirrorReply reply;
-    for (auto& piece : in_pieces(by_broker.at(coordinator), most)) {
-      MirrorRequest request = blank;
-      request.timeout_ms =
-          static_cast<int32_t>((deadline_in(kCommitTimeout) - runtime_.now()).ms());
-      request.offsets = std::move(piece);
-      if (reply.error == protocol::ErrorCode::kNone)
-        reply = service_.ask(child, coordinator, request);
-      const Names again(reply.groups.begin(), reply.groups.end());
-      Names refused;
-      for (const MirrorRemark& remark : reply.remarks) {
-        refused.insert(remark.subject);
-        if (remarked.emplace(remark.subject, remark.kind).second) remarks_.push_back(remark);
-      }
-      for (const MirrorOffset& one : request.offsets) {
-        const bool is_left = reply.error != protocol::ErrorCode::kNone || again.contains(one.group);
-        if (is_left) left.push_back(one);
-        // A coordinator also reports success to a round that a newer one has overtaken.
-        const bool is_newest = static_cast<uint32_t>(number_) == progress_.rounds;
-        const bool is_stored = !is_left && !refused.contains(one.group) && is_newest;
-        if (one.is_queue)
-          progress_.queue_starts[{one.group, one.key, one.since}] =
-              is_stored ? one.offset : kNoOffset;
-      }
-    }
-  });
-  return left;
 }
 
 }  // namespace rounds

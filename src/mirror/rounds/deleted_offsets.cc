@@ -81,12 +81,13 @@ std::optional<std::vector<MirrorOffset>> Round::ask_for_older_offsets(Task& task
       .timeout_ms = static_cast<int32_t>((deadline_in(1_s) - runtime_.now()).ms()),
       .round = number_};
   std::vector<MirrorOffset> all;
-  for_each_broker(task, {brokers.begin(), brokers.end()}, [&](Task& child, BrokerId node) {
-    MirrorReply reply = service_.ask(child, node, request);
-    for (const MirrorPartition& answered : reply.partitions) awaited.erase(answered.key);
-    std::ranges::move(reply.offsets, std::back_inserter(all));
-  });
-  if (!awaited.empty()) return std::nullopt;
+  const Result<> ended = for_each_broker(
+      task, runtime_, {brokers.begin(), brokers.end()}, [&](Task& child, BrokerId node) {
+        MirrorReply reply = service_.ask(child, node, request);
+        for (const MirrorPartition& answered : reply.partitions) awaited.erase(answered.key);
+        std::ranges::move(reply.offsets, std::back_inserter(all));
+      });
+  if (!ended || !awaited.empty()) return std::nullopt;
   return all;
 }
 

@@ -16,6 +16,7 @@
 #include "protocol/messages/mirror_tags.h"
 #include "protocol/messages/offset_fetch.h"
 #include "regex/regex.h"
+#include "runtime/at_once.h"
 #include "runtime/limit.h"
 #include "security/identity.h"
 
@@ -90,18 +91,14 @@ const SourceTopic* Listing::find(std::string_view name, const TopicId& id) const
   return found != topics.end() && found->second.id == id ? &found->second : nullptr;
 }
 
-void for_each_broker(Task& task, const std::vector<BrokerId>& brokers,
-                     const std::function<void(Task&, BrokerId)>& body) {
-  size_t running = brokers.size();
-  Event done;
-  Scope scope;
-  for (const BrokerId broker : brokers)
-    task.scheduler().spawn(scope, "mirror/ask", [&, broker](Task& child) {
-      body(child, broker);
-      if (--running == 0) done.set();
-    });
-  if (!brokers.empty() && !done.wait(task)) scope.cancel();
-  scope.join(task);
+Result<> for_each_broker(Task& task, Runtime& runtime, const std::vector<BrokerId>& brokers,
+                         const std::function<void(Task&, BrokerId)>& body) {
+  const auto ask = [&](Task& child, BrokerId broker) {
+    body(child, broker);
+    return Result<>();
+  };
+  return for_each_at_once(task, runtime, "mirror/ask", std::span(brokers), brokers.size(), ask,
+                          BegunWork::kIsCancelled);
 }
 
 MirrorRemark unread(const std::string& subject, std::string_view what, const Error& why) {
@@ -212,27 +209,27 @@ TopicOffsets Reader::read_offsets(Task& task, const Listing& listing, const Name
           .first->second.add({name, index++}, leader.epoch,
                              bound == Bound::kEnd && source_.identity.is_taffrail);
   }
-  for_each_broker(task, keys_of(queries), [&](Task& child, BrokerId broker) {
-    const client::OffsetQuery& query = queries.at(broker);
-    Result<protocol::ListOffsetsResponse> response;
-    const Result<> asked = ask_broker(broker, [&]() -> Result<> {
-      response = TRY(cluster().call(child, broker, query.request(), deadline()));
-      return {};
-    });
-    if (!asked) response = std::unexpected(asked.error());
-    const auto found = query.offsets(response);
-    for (size_t i = 0; i < found.size(); ++i) {
-      const client::TopicPartition& at = query.partitions()[i];
-      auto& offsets = all.at(at.topic);
-      if (offsets && found[i])
-        (*offsets)[static_cast<size_t>(at.partition)] = Offset(found[i]->offset);
-      else if (offsets)
-        offsets = std::unexpected(found[i].error());
-    }
-  });
-  for (auto& [name, offsets] : all)
-    if (offsets && std::ranges::min(*offsets) < Offset(0))
-      offsets = client::mismatched_response("ListOffsets");
+  const Result<> ended = for_each_broker(
+      task, cluster().runtime(), keys_of(queries), [&](Task& child, BrokerId broker) {
+        const client::OffsetQuery& query = queries.at(broker);
+        Result<protocol::ListOffsetsResponse> response;
+        const Result<> asked = ask_broker(broker, [&]() -> Result<> {
+          response = TRY(cluster().call(child, broker, query.request(), deadline()));
+          return {};
+        });
+        if (!asked) response = std::unexpected(asked.error());
+        const auto found = query.offsets(response);
+        for (size_t i = 0; i < found.size(); ++i) {
+          const client::TopicPartition& at = query.partitions()[i];
+          auto& offsets = all.at(at.topic);
+          if (offsets && found[i])
+            (*offsets)[static_cast<size_t>(at.partition)] = Offset(found[i]->offset);
+          else if (offsets)
+            offsets = std::unexpected(found[i].error());
+        }
+      });
+  if (!ended)
+    for (auto& [name, offsets] : all) offsets = std::unexpected(ended.error());
   return all;
 }
 
@@ -296,22 +293,24 @@ Result<> Reader::list_groups(Task& task, const Listing& listing, SourceGroups& g
   const std::set<BrokerId> brokers(candidates.begin(), candidates.end());
   NameFilter selected(mirror_.spec.groups);
   Result<> whole;
-  for_each_broker(task, {brokers.begin(), brokers.end()}, [&](Task& child, BrokerId broker) {
-    const Result<> asked = ask_broker(broker, [&]() -> Result<> {
-      const auto listed = TRY(client::GroupAdmin(cluster()).list_at(child, broker, deadline()));
-      for (const client::GroupListing& one : listed) {
-        if (!selected.matches(child, one.group)) continue;
-        const std::string type = lower_case(one.type);
-        SourceGroup& group = groups[one.group];
-        group = {broker, type == "share", !type.empty() && type != "classic"};
-        // A deposed coordinator may list the group too.
-        if (const auto count = static_cast<int32_t>(coordinators.size()); count > 0)
-          group.coordinator = coordinators[handlers::group_partition(one.group, count)];
-      }
-      return {};
-    });
-    if (!asked) whole = asked;
-  });
+  TRY(for_each_broker(
+      task, cluster().runtime(), {brokers.begin(), brokers.end()},
+      [&](Task& child, BrokerId broker) {
+        const Result<> asked = ask_broker(broker, [&]() -> Result<> {
+          const auto listed = TRY(client::GroupAdmin(cluster()).list_at(child, broker, deadline()));
+          for (const client::GroupListing& one : listed) {
+            if (!selected.matches(child, one.group)) continue;
+            const std::string type = lower_case(one.type);
+            SourceGroup& group = groups[one.group];
+            group = {broker, type == "share", !type.empty() && type != "classic"};
+            // A deposed coordinator may list the group too.
+            if (const auto count = static_cast<int32_t>(coordinators.size()); count > 0)
+              group.coordinator = coordinators[handlers::group_partition(one.group, count)];
+          }
+          return {};
+        });
+        if (!asked) whole = asked;
+      }));
   return whole;
 }
 
@@ -319,14 +318,18 @@ Result<> Reader::list_groups(Task& task, const Listing& listing, SourceGroups& g
 void Reader::ask_coordinators(Task& task, SourceGroups& groups, const AskGroups& ask) {
   std::map<BrokerId, std::map<bool, Names>> names;
   for (const auto& [name, group] : groups) names[group.coordinator][group.is_queue].insert(name);
-  for_each_broker(task, keys_of(names), [&](Task& child, BrokerId broker) {
-    for (const auto& alike : names.at(broker))
-      for (const auto& piece : in_pieces(alike.second, names_per_request(cluster().runtime()))) {
-        const Result<> asked = ask_broker(broker, [&] { return ask(child, broker, piece); });
-        if (asked) continue;
-        for (const std::string& name : piece) groups.at(name).errors.emplace("", asked.error());
-      }
-  });
+  const Result<> ended =
+      for_each_broker(task, cluster().runtime(), keys_of(names), [&](Task& child, BrokerId broker) {
+        for (const auto& alike : names.at(broker))
+          for (const auto& piece :
+               in_pieces(alike.second, names_per_request(cluster().runtime()))) {
+            const Result<> asked = ask_broker(broker, [&] { return ask(child, broker, piece); });
+            if (asked) continue;
+            for (const std::string& name : piece) groups.at(name).errors.emplace("", asked.error());
+          }
+      });
+  if (!ended)
+    for (auto& [name, group] : groups) group.errors.emplace("", ended.error());
 }
 
 void Reader::describe_groups(Task& task, SourceGroups& groups) {

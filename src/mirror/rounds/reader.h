@@ -113,9 +113,10 @@ class Reader {
   int32_t first_schema_id_ = 0;
 };
 
-/// Runs `body` for all brokers concurrently, and waits for all.
-void for_each_broker(Task& task, const std::vector<BrokerId>& brokers,
-                     const std::function<void(Task&, BrokerId)>& body);
+/// Runs `body` for all brokers concurrently, and waits for all. Errors: kCancelled, and then it may
+/// not have run for some.
+Result<> for_each_broker(Task& task, Runtime& runtime, const std::vector<BrokerId>& brokers,
+                         const std::function<void(Task&, BrokerId)>& body);
 
 template <class Map>
 std::vector<typename Map::key_type> keys_of(const Map& map) {

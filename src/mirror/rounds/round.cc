@@ -73,8 +73,7 @@ std::vector<MirrorTopic> Round::own_topics(bool following) const {
 
 const TopicRecord* Round::find_following(const TopicId& id, int64_t since) const {
   const TopicRecord* topic = image().find_topic(id);
-  const bool follows = topic != nullptr && topic->mirror.role == MirrorRole::kFollowing;
-  return follows && topic->mirror.since == since ? topic : nullptr;
+  return topic != nullptr && topic->mirror.follows_since(since) ? topic : nullptr;
 }
 
 Round::Survey Round::survey(Task& task, const std::vector<MirrorTopic>& topics) {
@@ -411,7 +410,7 @@ void Round::complete(Task& task) {
       request.partitions.push_back(std::move(partition));
     }
   }
-  for_each_broker(task, keys_of(requests), [&](Task& child, BrokerId leader) {
+  (void)for_each_broker(task, runtime_, keys_of(requests), [&](Task& child, BrokerId leader) {
     MirrorRequest& request = requests.at(leader);
     request.action = MirrorRequest::Action::kComplete;
     request.mirror = mirror_.spec.name;

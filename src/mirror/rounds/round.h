@@ -4,6 +4,7 @@
 
 #include <tuple>
 
+#include "mirror/fill/offset_sender.h"
 #include "mirror/rounds/reader.h"
 
 namespace taffrail::mirror::rounds {
@@ -113,13 +114,10 @@ class Round {
 
   // In commit.cc.
   std::vector<MirrorOffset> collect_offsets();
-  void commit(Task& task, std::vector<MirrorOffset> offsets,
-              MirrorRequest::Action action = MirrorRequest::Action::kCommit);
+  OffsetSender offset_sender();
+  void commit(Task& task, std::vector<MirrorOffset> offsets);
   /// Removes the groups that are, or may be, queues in use here.
   void spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed);
-  /// Returns the offsets that are to be sent again.
-  std::vector<MirrorOffset> send_offsets(Task& task, const std::vector<MirrorOffset>& offsets,
-                                         MirrorRequest::Action action, size_t attempt);
 
   // In deleted_offsets.cc.
   /// What the coordinators here have from before this round. Nothing if one has not answered.

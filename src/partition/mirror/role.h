@@ -53,6 +53,9 @@ struct TopicMirror {
     return since > 0 ? CopyOrigin::kTrash : CopyOrigin::kNone;
   }
   bool follows(CopyOrigin from) const { return role == MirrorRole::kFollowing && origin() == from; }
+  bool follows_since(int64_t first) const {
+    return role == MirrorRole::kFollowing && since == first;
+  }
   /// Whether a restore or an undelete has created the topic, which has followed no mirror since.
   bool is_recovered() const {
     return origin() == CopyOrigin::kBackup || origin() == CopyOrigin::kTrash;

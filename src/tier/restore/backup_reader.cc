@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "partition/mirror/mirroring.h"
+#include "mirror/fill/partition_filler.h"
 #include "record/builder.h"
 #include "runtime/limit.h"
 
@@ -49,11 +49,19 @@ Result<Offset> visit_block(const Block& block, const Slice& bytes, Offset from, 
   return end;
 }
 
-std::unexpected<Error> error_of_filling(const Fault& fault) {
-  const bool passes = fault.what == PartitionFault::kNotLeader ||
-                      fault.what == PartitionFault::kOverloaded ||
-                      fault.what == PartitionFault::kOffsetNotAvailable;
-  return fail(passes ? Errc::kBusy : Errc::kIo, fault.message);
+/// Another turn may pass a fault that becomes kBusy.
+template <class T>
+Result<T> unless_fault(Faulty<T> done) {
+  if (done) {
+    if constexpr (std::is_void_v<T>)
+      return {};
+    else
+      return *std::move(done);
+  }
+  const PartitionFault what = done.error().what;
+  const bool passes = what == PartitionFault::kNotLeader || what == PartitionFault::kOverloaded ||
+                      what == PartitionFault::kOffsetNotAvailable;
+  return fail(passes ? Errc::kBusy : Errc::kIo, done.error().message);
 }
 
 }  // namespace
@@ -167,47 +175,32 @@ Result<TierState> BackupReader::borrowable(Task& task, const TierPartition& of) 
 Result<> fill_partition(Task& task, BrokerContext& broker, const BackupReader& backup,
                         const TierPartition& of, const PartitionKey& key) {
   Runtime& runtime = broker.runtime();
-  Partition* partition = broker.find_partition(key);
-  if (partition == nullptr || !partition->leads_with_all_applied()) return fail(Errc::kBusy);
-  const std::optional<MirrorTicket> ticket = partition->mirroring().ticket();
-  const auto find_again = [&]() -> Result<> {
-    partition = broker.find_partition(key);
-    if (partition != nullptr && ticket && partition->mirroring().ticket() == ticket) return {};
-    return fail(Errc::kBusy);
-  };
-  TRY(find_again());
+  const auto filler = mirror::PartitionFiller::open(broker, key, CopyOrigin::kBackup);
+  if (!filler) return fail(Errc::kBusy);
+  Partition* partition = TRY(unless_fault(filler->partition()));
   TierState table;
   if (const auto begun = partition->tiering().applied())
     table = *begun;
   else if (partition->config().is_tiered && partition->view().log_end <= of.start)
     table = TRY(backup.borrowable(task, of));
-  TRY(find_again());
+  partition = TRY(unless_fault(filler->partition()));
   if (table.borrowed_end > Offset(0) && partition->view().log_end <= table.borrowed_end) {
     runtime.note(kNoteRestoreBorrow, [&](Note& note) {
       note.says("borrows the objects of {} below offset {}", key.text(), table.borrowed_end.value)
           .about(subject::offsets(key.text(), of.start.value, table.borrowed_end.value - 1));
     });
-    TRY(partition->tiering().borrow(task, ticket->term, table, of.start,
+    TRY(partition->tiering().borrow(task, filler->term(), table, of.start,
                                     runtime.now() + kStepTime));
-    TRY(find_again());
+    partition = TRY(unless_fault(filler->partition()));
   }
   // Other partitions get their turn meanwhile.
   const Instant until = runtime.now() + drawn_limit(runtime, "tier.restore_turn", 5_s, 10_ms);
   TRY(backup.read(task, of, partition->view().log_end, [&](const Slice& batches) -> Result<> {
-    for (;;) {
-      TRY(find_again());
-      const std::optional<Fault> fault = partition->mirroring().append(*ticket, batches);
-      if (fault && fault->what != PartitionFault::kOverloaded) return error_of_filling(*fault);
-      if (runtime.now() >= until) return fail(Errc::kBusy);
-      if (!fault) return {};
-      TRY(runtime.sleep_for(task, 5_ms));
-    }
+    TRY(unless_fault(filler->append(task, batches, until)));
+    if (runtime.now() >= until) return fail(Errc::kBusy);
+    return {};
   }));
-  TRY(find_again());
-  if (partition->view().log_start >= of.start) return {};
-  if (partition->view().high_watermark < of.start) return fail(Errc::kBusy);
-  const Faulty<Offset> moved = partition->delete_records(task, of.start, runtime.now() + kStepTime);
-  if (!moved) return error_of_filling(moved.error());
+  TRY(unless_fault(filler->set_start(task, of.start, runtime.now() + kStepTime)));
   return {};
 }
 

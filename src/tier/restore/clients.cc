@@ -4,10 +4,9 @@
 
 #include <algorithm>
 
-#include "api/common.h"
-#include "api/internal_topics.h"
-#include "api/routing/on_groups.h"
+#include "base/internal_topics.h"
 #include "base/text/strings.h"
+#include "group/mirror_mark.h"
 #include "group/share/queues.h"
 #include "group/table.h"
 #include "mirror/rounds/access.h"
@@ -66,6 +65,11 @@ std::vector<MirrorOffset> positions_in_copies(const BackupReader& backup,
     one.since = topic.mirror.since;
   }
   return positions;
+}
+
+Result<> check_answered(const mirror::SentOffsets& sent) {
+  if (sent.unanswered.empty()) return {};
+  return fail(Errc::kUnavailable, "no coordinator answers for group " + *sent.unanswered.begin());
 }
 
 }  // namespace
@@ -130,11 +134,10 @@ Result<> Steps::add_users(Task& task, const std::vector<SetCredential>& users) {
 
 Result<> Steps::add_group_configs(Task& task, const std::vector<SetGroupConfigs>& groups) {
   constexpr int8_t kOfGroup = 32;
-  // Configs belong to a name, so the backup's filter would skip the jobs of a local queue.
-  std::vector<MirrorOffset> questions;
-  questions.reserve(groups.size());
-  for (const SetGroupConfigs& one : groups) questions.push_back({one.group});
-  const auto local = TRY(commit(task, std::move(questions), MirrorRequest::Action::kCheckQueues));
+  const mirror::SentOffsets found = offset_sender().find_local_queues(task, groups);
+  TRY(check_answered(found));
+  std::set<std::string> local;
+  for (const MirrorRemark& refusal : found.refusals) local.insert(refusal.subject);
   for (const SetGroupConfigs& one : groups) {
     if (const ConfigMap& own = image().settings().configs_of_group(one.group);
         !own.empty() || local.contains(one.group)) {
@@ -201,43 +204,17 @@ Result<> Steps::add_queues(Task& task, const BackupReader& backup,
   return {};
 }
 
-Result<std::set<std::string>> Steps::commit(Task& task, std::vector<MirrorOffset> offsets,
-                                            MirrorRequest::Action action) {
-  std::set<std::string> refused;
-  const Instant deadline = soon();
-  for (size_t attempt = 0; !offsets.empty(); ++attempt) {
-    if (attempt > 0) TRY(broker_.runtime().sleep_for(task, 50_ms));
-    ensure_internal_topic(task, broker_, kOffsetsTopic, deadline);
-    std::map<BrokerId, std::vector<MirrorOffset>> by_node;
-    for (MirrorOffset& one : std::exchange(offsets, {})) {
-      if (!one.key.topic.is_zero() && image().find_topic(one.key.topic) == nullptr) continue;
-      const std::optional<PartitionKey> home = handlers::coordinator_of(broker_, one.group);
-      if (!home || broker_.runtime().now() >= deadline)
-        return fail(Errc::kUnavailable, "no coordinator answers for group " + one.group);
-      // A node that is only a controller may not hear of leaders.
-      BrokerId node = handlers::leader_of(broker_, *home).first;
-      const std::vector<ReplicaId>& replicas = image().find_partition(*home)->replicas;
-      if (node == kNoBroker) node = replicas[attempt % replicas.size()].node;
-      by_node[node].push_back(std::move(one));
-    }
-    for (const auto& [node, all] : by_node)
-      for (auto& piece : in_pieces(all, kRestoredItemsMax)) {
-        const MirrorRequest request{.action = action,
-                                    .timeout_ms = 5000,
-                                    .round = term_.value << 32,  // group::is_round_of_restore()
-                                    .offsets = std::move(piece)};
-        const MirrorReply reply = mirror::Service::of(broker_).ask(task, node, request);
-        for (const MirrorRemark& refusal : reply.remarks) {
-          refused.insert(refusal.subject);
-          if (action == MirrorRequest::Action::kCommit) remark(refusal.text);
-        }
-        for (const MirrorOffset& one : request.offsets)
-          if (reply.error != protocol::ErrorCode::kNone ||
-              std::ranges::count(reply.groups, one.group) > 0)
-            offsets.push_back(one);
-      }
-  }
-  return refused;
+mirror::OffsetSender Steps::offset_sender() const {
+  return {.service = mirror::Service::of(broker_),
+          .mirror = {},
+          .round = group::round_of_restore(term_),
+          .retries_until = soon()};
+}
+
+Result<> Steps::commit(Task& task, std::vector<MirrorOffset> offsets) {
+  const mirror::SentOffsets sent = offset_sender().commit(task, std::move(offsets));
+  for (const MirrorRemark& refusal : sent.refusals) remark(refusal.text);
+  return check_answered(sent);
 }
 
 }  // namespace taffrail::tier::restore

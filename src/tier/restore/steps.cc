@@ -54,12 +54,6 @@ std::vector<std::vector<MirrorTopic>> in_creatable_pieces(const std::vector<Mirr
   return pieces;
 }
 
-/// The controller reads this in producer_floor_of_restore().
-void raise_producer_ids(MirrorChange& creation, const std::string& archive, int64_t used) {
-  creation.mirror.source.cluster = archive;
-  creation.mirror.serial = used;
-}
-
 std::vector<TopicId> ids_of_restored(const std::vector<MirrorTopic>& topics) {
   std::vector<TopicId> ids;
   ids.reserve(topics.size());
@@ -211,13 +205,14 @@ Result<> Steps::create_topics(Task& task, const BackupReader& backup) {
   }
   const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
   for (std::vector<MirrorTopic>& piece : in_creatable_pieces(topics)) {
-    MirrorChange change{.kind = MirrorChange::Kind::kCreate, .topics = std::move(piece)};
+    MirrorChange change{.kind = MirrorChange::Kind::kCreate};
     // One jump is enough.
     const int64_t used = backup.manifest().floors.producer_id;
     if (used > image().next_producer_id() ||
         (archive_of(image()).value_or(ArchiveRecord{}).name != record_.archive &&
          topics_of_restore(image(), record_.id).empty()))
-      raise_producer_ids(change, record_.archive, used);
+      change = MirrorChange::creation_above_producers(record_.archive, used);
+    change.topics = std::move(piece);
     TRY(submit(task, make_mirror_command(change)));
   }
   if (record_.topics.empty()) TRY(add_group_configs(task, backup.manifest().groups));

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "mirror/fill/offset_sender.h"
 #include "tier/restore/backup_reader.h"
 
 namespace taffrail::tier::restore {
@@ -49,10 +50,9 @@ class Steps {
                        const std::vector<MirrorTopic>& topics);
   Result<> add_queues(Task& task, const BackupReader& backup,
                       const std::vector<MirrorTopic>& topics);
-  /// Returns the groups that their coordinators have refused.
-  Result<std::set<std::string>> commit(
-      Task& task, std::vector<MirrorOffset> offsets,
-      MirrorRequest::Action action = MirrorRequest::Action::kCommit);
+  mirror::OffsetSender offset_sender() const;
+  /// A refusal becomes a remark. Errors: kUnavailable.
+  Result<> commit(Task& task, std::vector<MirrorOffset> offsets);
 
   Shard& shard_;
   BrokerContext& broker_;

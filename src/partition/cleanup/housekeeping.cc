@@ -5,9 +5,24 @@
 #include "partition/partition_state.h"
 
 namespace taffrail {
+namespace {
+
+/// Partitions that open together must not have their rounds together, or clients would wait for
+/// thousands of them. Each partition has one of these slots in every interval.
+constexpr int64_t kHousekeepingSlots = 1024;
+
+Instant next_housekeeping(Instant now, Duration interval, const PartitionKey& key) {
+  // The step is odd, and near the golden section, so that a topic's partitions spread evenly.
+  const auto slot = static_cast<int64_t>(
+      (key.topic.low + static_cast<uint64_t>(key.partition) * 633) % kHousekeepingSlots);
+  const Duration phase = interval / kHousekeepingSlots * slot;
+  return now + interval - Duration{(now - Instant{} + interval - phase).ns % interval.ns};
+}
+
+}  // namespace
 
 void PartitionState::run_housekeeping(Task& task) {
-  Instant next_round = runtime.now() + options.housekeeping_interval;
+  Instant next_round = next_housekeeping(runtime.now(), options.housekeeping_interval, key);
   while (!task.cancelled()) {
     if (log_start.is_due()) {
       const Result<> moved = log_start.move(task);
@@ -34,7 +49,7 @@ void PartitionState::run_housekeeping(Task& task) {
     const Result<> woken = housekeeping_wake.wait(task, wake);
     if (!woken && woken.error().code == Errc::kCancelled) return;
     if (runtime.now() < next_round) continue;
-    next_round = runtime.now() + options.housekeeping_interval;
+    next_round = next_housekeeping(runtime.now(), options.housekeeping_interval, key);
     run_housekeeping_round(task);
   }
 }

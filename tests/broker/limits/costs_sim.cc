@@ -267,5 +267,25 @@ TEST(CostsOfNothing, AreHeartbeatsAndThePositionsOfTheNodes) {
   });
 }
 
+TEST(CostsOfNothing, PartitionsThatOpenedTogetherHaveTheirHousekeepingApart) {
+  constexpr int32_t kPartitions = 400;
+  NodeConfig config = exact_config();
+  config.housekeeping_interval = 10_s;
+  BrokerWorld w(2, 1, config, exact_knobs());
+  w.create_topic("t", kPartitions, 1);
+  w.world.run_for(25_s);
+  uint64_t all = 0;
+  uint64_t most = 0;
+  for (int step = 0; step < 100; ++step) {
+    const uint64_t before = w.world.turns(w.cluster.broker(0)).at(0);
+    w.world.run_for(100_ms);
+    const uint64_t turns = w.world.turns(w.cluster.broker(0)).at(0) - before;
+    all += turns;
+    most = std::max(most, turns);
+  }
+  EXPECT_GE(all, uint64_t{kPartitions});
+  EXPECT_LT(most, uint64_t{kPartitions} / 8);
+}
+
 }  // namespace
 }  // namespace taffrail::test

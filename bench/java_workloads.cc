@@ -122,11 +122,13 @@ Values consumer_run(const Setup& setup, Cluster cluster, const Shape& shape, con
                     double& others) {
   const Leaders leaders =
       create_topic(cluster.ports(), cluster.topic(), shape.partitions, shape.brokers);
-  // The Java producer's batches are as large as these.
+  // The Java producer's batches are as large as these, and come about as fast.
+  constexpr double kBytesPerSecond = 100e6;
   const Requests requests =
       build_produces(cluster.topic(), shape.partitions, 16 * 1024, kToolRecordBytes);
   const uint64_t batches = static_cast<uint64_t>(setup.records) / requests.records + 1;
-  produce_closed(leaders, requests, shape.partitions, 4, batches * requests.batch_bytes);
+  const double rate = kBytesPerSecond / static_cast<double>(requests.batch_bytes);
+  produce_open(leaders, requests, shape.partitions, rate, static_cast<double>(batches + 1) / rate);
   wait_until_idle(setup);
   const Stretch stretch(cluster);
   const std::string output = run_tool(setup, cluster, "ConsumerPerformance",

@@ -13,7 +13,7 @@ inline Result<Offset> end_of_epoch(Task& task, client::Cluster& cluster,
                                    const client::TopicPartition& at, std::optional<int32_t> epoch,
                                    Instant deadline) {
   return client::retry(
-      task, cluster, client::Repeat::kAtMostOnce, deadline, [&]() -> Result<Offset> {
+      task, cluster, client::Repeat::kAtLeastOnce, deadline, [&]() -> Result<Offset> {
         const client::LeaderView leader = TRY(cluster.leader(task, at, deadline));
         protocol::OffsetForLeaderEpochRequest request;
         request.replica_id = kNoBroker;

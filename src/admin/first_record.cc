@@ -23,6 +23,7 @@ struct RecordProbe {
   Offset next;
   ByteCount size_bytes = kFirstProbeBytes;
   bool is_done = false;
+  bool needs_own_fetch = false;  ///< Kafka has merged it with another probe of its partition.
   FirstRecord found = {.why_unknown = "The search for the first record reached its limits."};
 
   bool reads_committed() const { return next < log.stable; }
@@ -37,6 +38,9 @@ struct RecordProbe {
 void advance_probe(RecordProbe& probe, const Result<client::Page>& page, bool gets_any_size) {
   using State = client::Page::State;
   const bool is_deleted = page && page->state == State::kOutOfRange && page->start > probe.next;
+  if (!page && page.error().code == Errc::kUnsupported &&
+      !std::exchange(probe.needs_own_fetch, true))
+    return;
   if (is_deleted) {
     probe.next = page->start;
   } else if (const auto valid = client::in_range(page, probe.at); !valid) {
@@ -90,11 +94,19 @@ Result<> run_probes(Task& task, Inquiry& inquiry, BrokerId leader,
   size_t bytes = 0;
   for (int round = 0; round < kProbeRounds; ++round)
     for (const bool committed : {true, false}) {
-      if (bytes >= kProbeBytesPerBroker || runtime.now() >= stop) return {};
-      std::vector<RecordProbe*> open;
-      for (RecordProbe* probe : probes)
-        if (!probe->is_done && probe->reads_committed() == committed) open.push_back(probe);
-      if (!open.empty()) bytes += TRY(fetch_for_probes(task, inquiry, leader, open, stop));
+      // A fetch has a partition only once if its probes need that.
+      std::vector<std::vector<RecordProbe*>> fetches;
+      std::map<client::TopicPartition, size_t> next_fetch;
+      for (RecordProbe* probe : probes) {
+        if (probe->is_done || probe->reads_committed() != committed) continue;
+        const size_t index = probe->needs_own_fetch ? next_fetch[probe->at]++ : 0;
+        if (index == fetches.size()) fetches.emplace_back();
+        fetches[index].push_back(probe);
+      }
+      for (const std::vector<RecordProbe*>& open : fetches) {
+        if (bytes >= kProbeBytesPerBroker || runtime.now() >= stop) return {};
+        bytes += TRY(fetch_for_probes(task, inquiry, leader, open, stop));
+      }
     }
   return {};
 }

@@ -47,39 +47,45 @@ void FetchQuery::add(const FetchPosition& position) {
 }
 
 std::vector<Result<Page>> FetchQuery::pages(const protocol::FetchResponse& response) const {
-  // A response has either the ids or the names of its topics. Equal keys keep their order.
-  using Key = std::tuple<TopicId, std::string_view, int32_t>;
-  std::multimap<Key, const protocol::FetchResponse::Partition*> parts;
+  struct Answers {
+    size_t asked = 0;
+    size_t taken = 0;
+    std::vector<const protocol::FetchResponse::Partition*> parts;
+  };
+  // A response has either the ids or the names of its topics.
+  std::map<std::tuple<TopicId, std::string_view, int32_t>, Answers> by_partition;
   const bool has_ids =
       !response.responses.empty() && !response.responses.front().topic_id.is_zero();
-  const auto key_of = [&](const auto& topic, int32_t partition) {
-    return has_ids ? Key(topic.topic_id, {}, partition) : Key({}, topic.topic, partition);
+  const auto answers_of = [&](const auto& topic, int32_t partition) -> Answers& {
+    if (has_ids) return by_partition[{topic.topic_id, std::string_view(), partition}];
+    return by_partition[{TopicId(), topic.topic, partition}];
   };
   for (const auto& topic : response.responses)
     for (const auto& part : topic.partitions)
-      parts.emplace(key_of(topic, part.partition_index), &part);
+      answers_of(topic, part.partition_index).parts.push_back(&part);
+  for (const auto& topic : request_.topics)
+    for (const auto& asked : topic.partitions) ++answers_of(topic, asked.partition).asked;
+  const bool committed_only = request_.isolation_level == protocol::IsolationLevel::kReadCommitted;
+  const auto read = [&](const auto& topic, const auto& asked) -> Result<Page> {
+    TRY(check_code(response.error_code, "Fetch"));
+    Answers& answers = answers_of(topic, asked.partition);
+    if (answers.parts.empty() && response.throttle_time_ms > 0)
+      return Page{.state = Page::State::kThrottled};
+    if (answers.parts.empty()) return mismatched_response("Fetch");
+    if (answers.parts.size() < answers.asked)
+      return fail(Errc::kUnsupported, "the broker reads a partition only once in a fetch");
+    return page_of(response, *answers.parts[answers.taken++], topic.topic, asked.fetch_offset,
+                   committed_only);
+  };
   std::vector<Result<Page>> all;
   for (const auto& topic : request_.topics)
-    for (const auto& asked : topic.partitions) {
-      const Key key = key_of(topic, asked.partition);
-      const auto found = parts.lower_bound(key);
-      if (response.error_code != protocol::ErrorCode::kNone) {
-        all.emplace_back(std::unexpected(kafka_error(response.error_code, "Fetch")));
-      } else if (found != parts.end() && found->first == key) {
-        all.push_back(page_of(response, *found->second, topic.topic, asked.fetch_offset));
-        parts.erase(found);
-      } else if (response.throttle_time_ms > 0) {
-        all.emplace_back(Page{.state = Page::State::kThrottled});
-      } else {
-        all.emplace_back(mismatched_response("Fetch"));
-      }
-    }
+    for (const auto& asked : topic.partitions) all.push_back(read(topic, asked));
   return all;
 }
 
 Result<Page> page_of(const protocol::FetchResponse& response,
                      const protocol::FetchResponse::Partition& part, const std::string& topic,
-                     Offset from) {
+                     Offset from, bool committed_only) {
   if (part.error_code != protocol::ErrorCode::kNone &&
       part.error_code != protocol::ErrorCode::kOffsetOutOfRange)
     return std::unexpected(
@@ -89,7 +95,7 @@ Result<Page> page_of(const protocol::FetchResponse& response,
             .start = part.log_start_offset,
             .stable = part.last_stable_offset,
             .end = part.high_watermark};
-  if (part.aborted_transactions)
+  if (committed_only && part.aborted_transactions)
     for (const auto& one : *part.aborted_transactions)
       page.aborted.push_back({one.producer_id, one.first_offset});
   return page;

@@ -51,7 +51,8 @@ class FetchQuery {
  public:
   explicit FetchQuery(const FetchOptions& options);
 
-  /// Brokers fill a response in the order of the calls. A partition may be added more than once.
+  /// Brokers fill a response in the order of the calls. Only Taffrail reads a partition twice if it
+  /// is added twice.
   void add(const FetchPosition& position);
   bool empty() const { return request_.topics.empty(); }
   /// A fetch session may change the request. pages() then does not apply.
@@ -59,7 +60,8 @@ class FetchQuery {
   const protocol::FetchRequest& request() const { return request_; }
 
   /// Returns a page or an error for each call of add(), in their order. Errors: that of the whole
-  /// response; as page_of(); kCorrupt if the response lacks the partition.
+  /// response; as page_of(); kCorrupt if the response lacks the partition; kUnsupported if the
+  /// broker has merged its repetitions, so that the page's offset is unknown.
   std::vector<Result<Page>> pages(const protocol::FetchResponse& response) const;
 
  private:
@@ -70,7 +72,7 @@ class FetchQuery {
 /// Errors: as kafka_error(), except for OFFSET_OUT_OF_RANGE.
 Result<Page> page_of(const protocol::FetchResponse& response,
                      const protocol::FetchResponse::Partition& part, const std::string& topic,
-                     Offset from);
+                     Offset from, bool committed_only);
 
 /// Passes on a page that is in range, for callers to whom kOutOfRange is an error.
 Result<Page> in_range(Result<Page> page, const TopicPartition& at);

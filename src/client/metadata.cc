@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "client/login.h"
+#include "client/retry.h"
 #include "protocol/messages/metadata.h"
 
 namespace taffrail::client {
@@ -203,9 +204,7 @@ Result<protocol::MetadataResponse> Cluster::ask(Task& task, const std::vector<st
   for (;;) {
     const auto connection = TRY(connect_any(task, deadline));
     auto answer = connection->call(task, request, deadline);
-    if (answer) return answer;
-    const Errc why = answer.error().code;
-    if (why != Errc::kClosed && why != Errc::kTimedOut) return answer;
+    if (answer || !is_temporary(answer.error())) return answer;
     const Instant next = runtime_.now() + pause.next();
     if (next >= deadline) return answer;
     TRY(runtime_.sleep_until(task, next));

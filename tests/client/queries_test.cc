@@ -56,6 +56,12 @@ TEST(FetchQuery, MatchesPartitionsByIdAndRepeatedOnesInOrder) {
   std::vector<int64_t> ends;
   for (const Result<Page>& page : query.pages(response)) ends.push_back(page.value().end.value);
   EXPECT_EQ(ends, (std::vector<int64_t>{10, 20, 11}));
+  // Kafka responds once, for one of the two offsets.
+  response.responses.pop_back();
+  const auto merged = query.pages(response);
+  EXPECT_EQ(merged.at(0).error().code, Errc::kUnsupported);
+  EXPECT_EQ(merged.at(1).value().end, Offset(20));
+  EXPECT_EQ(merged.at(2).error().code, Errc::kUnsupported);
 }
 
 TEST(OffsetQuery, OnlyASearchByTimeMayFindNothing) {

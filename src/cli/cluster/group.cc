@@ -54,7 +54,7 @@ Result<admin::GroupLag> measure_group(Task& task, client::Cluster& cluster, cons
         if (!group.offsets) return std::unexpected(group.offsets.error());
         // The last attempt reports what it has.
         const bool has_time =
-            cluster.runtime().now() + cluster.options().backoff_max + 500_ms < deadline;
+            cluster.runtime().now() + cluster.options().backoff_max + 1_s < deadline;
         if (!explains && has_time && std::ranges::any_of(group.partitions, lacks_leader))
           return fail(Errc::kNotLeader, "a partition of the group has no leader");
         if (explains) admin::measure_times(task, inquiry, groups);

@@ -146,7 +146,7 @@ Result<std::vector<ConfigEntry>> Admin::describe_topic(Task& task, const std::st
 }
 
 Result<ClusterView> Admin::describe_cluster(Task& task, Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<ClusterView> {
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline, [&]() -> Result<ClusterView> {
     const auto answer = TRY(cluster_.call_any(task, protocol::DescribeClusterRequest(), deadline));
     TRY(verdict(answer, "DescribeCluster"));
     ClusterView view{answer.cluster_id, answer.controller_id, {}};
@@ -160,7 +160,7 @@ Result<ClusterView> Admin::describe_cluster(Task& task, Instant deadline) {
 // One partition may stand in a request once, so begin and end are two questions.
 Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t what,
                                   Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<Offset> {
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline, [&]() -> Result<Offset> {
     const LeaderView leader = TRY(cluster_.leader(task, of, deadline));
     const auto connection = cluster_.connect(task, leader.broker, deadline);
     const Result<Offset> found =

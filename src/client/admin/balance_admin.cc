@@ -15,7 +15,7 @@ constexpr size_t kTopicsOfRequest = 1000;
 }  // namespace
 
 Result<protocol::BalancingStatus> BalanceAdmin::ask(Task& task, bool with_plan, Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline,
                [&]() -> Result<protocol::BalancingStatus> {
                  protocol::ListPartitionReassignmentsRequest request;
                  request.topics.emplace();

@@ -44,7 +44,7 @@ Result<protocol::DescribeClusterResponse> ClusterAdmin::contacts(Task& task,
     TRY(verdict(answer, "DescribeCluster"));
     return answer;
   };
-  return broker ? ask() : retry(task, cluster_, Repeat::kAtMostOnce, deadline, ask);
+  return broker ? ask() : retry(task, cluster_, Repeat::kAtLeastOnce, deadline, ask);
 }
 
 Result<std::vector<BrokerHealth>> ClusterAdmin::brokers(Task& task, Instant deadline) {
@@ -79,7 +79,7 @@ Result<> ClusterAdmin::add_details(Task& task, std::vector<BrokerHealth>& broker
 
 Result<protocol::DescribeQuorumResponse> ClusterAdmin::describe_quorum(Task& task,
                                                                        Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline,
                [&]() -> Result<protocol::DescribeQuorumResponse> {
                  protocol::DescribeQuorumRequest request;
                  request.topics.push_back({kMetadataTopic, {{0, {}}}, {}});
@@ -114,7 +114,7 @@ Result<std::vector<ConfigEntry>> ClusterAdmin::configs(Task& task, std::optional
 }
 
 Result<> ClusterAdmin::add_disk_details(Task& task, BrokerHealth& health, Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<> {
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline, [&]() -> Result<> {
     protocol::DescribeLogDirsRequest request;
     request.topics.emplace();
     if (!cluster_.brokers().contains(health.broker.id)) TRY(cluster_.refresh(task, {}, deadline));

@@ -27,7 +27,7 @@ Result<Configs> ConfigAdmin::read(Task& task, const ConfigResource& of, ConfigQu
                                   Instant deadline) {
   ConfigQuery query(of.type, std::nullopt, detail);
   query.add(of.name);
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<Configs> {
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline, [&]() -> Result<Configs> {
     const auto connection = TRY(connection_for(task, of, deadline));
     return query.only(TRY(connection->call(task, query.request(), deadline)));
   });
@@ -60,7 +60,7 @@ Result<> ConfigAdmin::alter(Task& task, const ConfigResource& of,
 
 Result<std::vector<std::string>> ConfigAdmin::names(Task& task, ConfigResourceType type,
                                                     Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline,
                [&]() -> Result<std::vector<std::string>> {
                  protocol::ListConfigResourcesRequest request;
                  request.resource_types = {type};
@@ -77,7 +77,7 @@ Result<std::vector<std::string>> ConfigAdmin::names(Task& task, ConfigResourceTy
 Result<std::vector<ConfigAdmin::QuotaEntry>> ConfigAdmin::quotas(Task& task,
                                                                  const QuotaFilter& filter,
                                                                  Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline,
                [&]() -> Result<std::vector<QuotaEntry>> {
                  auto answer = TRY(cluster_.call_any(task, filter, deadline));
                  TRY(verdict(answer, "quotas"));

@@ -84,7 +84,7 @@ Result<> add_txns_of_broker(Task& task, Cluster& cluster, BrokerId broker, bool 
 }
 
 Result<ListedTxns> list_all_txns(Task& task, Cluster& cluster, bool only_open, Instant deadline) {
-  return retry(task, cluster, Repeat::kAtMostOnce, deadline, [&]() -> Result<ListedTxns> {
+  return retry(task, cluster, Repeat::kAtLeastOnce, deadline, [&]() -> Result<ListedTxns> {
     const TxnCoordinators before = TRY(coordinators(task, cluster, deadline));
     std::set<BrokerId> asked;
     ListedTxns listed;
@@ -171,7 +171,7 @@ Result<std::vector<TxnDescription>> TxnAdmin::list(Task& task, bool only_open, I
 }
 
 Result<TxnDescription> TxnAdmin::describe(Task& task, const std::string& id, Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline, [&]() -> Result<TxnDescription> {
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline, [&]() -> Result<TxnDescription> {
     const FoundCoordinator found = TRY(
         find_coordinator(task, cluster_, id, deadline, protocol::CoordinatorType::kTransaction));
     TRY(accepted(found.error, id));
@@ -183,7 +183,7 @@ Result<TxnDescription> TxnAdmin::describe(Task& task, const std::string& id, Ins
 }
 
 Result<std::vector<OpenTxn>> TxnAdmin::open_in_partitions(Task& task, Instant deadline) {
-  return retry(task, cluster_, Repeat::kAtMostOnce, deadline,
+  return retry(task, cluster_, Repeat::kAtLeastOnce, deadline,
                [&]() -> Result<std::vector<OpenTxn>> {
                  std::vector<OpenTxn> all;
                  const std::vector<TopicView> topics = TRY(cluster_.list_topics(task, deadline));

@@ -448,7 +448,8 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
     if (!moved) p.resume_at = runtime_.now() + p.pause.next();
     return moved;
   }
-  const Result<Page> page = page_of(response, part, p.from.topic, asked);
+  const Result<Page> page = page_of(response, part, p.from.topic, asked,
+                                    options_.isolation == protocol::IsolationLevel::kReadCommitted);
   if (!page) {
     cluster_.learn_leader(p.from, part.current_leader.leader_id, part.current_leader.leader_epoch);
     doubt(p, asked_epoch);

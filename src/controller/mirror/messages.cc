@@ -160,8 +160,7 @@ std::optional<int64_t> MirrorChange::used_producer_ids() const {
 
 MirrorRequest::Action peek_mirror_action(ByteView bytes) {
   using Action = MirrorRequest::Action;
-  const bool is_known = bytes.size() > 1 && bytes[1] <= static_cast<uint8_t>(Action::kCommit);
-  return is_known ? static_cast<Action>(bytes[1]) : Action::kIdentify;
+  return bytes.size() > 1 ? static_cast<Action>(bytes[1]) : Action::kIdentify;
 }
 
 Result<MirrorRequest> decode_mirror_request(ByteView bytes) {

@@ -180,7 +180,7 @@ struct MirrorReply {
 MirrorCommand make_mirror_command(const MirrorChange& change);
 std::string encode_mirror_request(const MirrorRequest& request);
 std::string encode_mirror_reply(const MirrorReply& reply);
-/// The action of an encoded request, or kIdentify if that is malformed already there.
+/// The action of an encoded request, which may be unknown, or kIdentify if it ends before that.
 MirrorRequest::Action peek_mirror_action(ByteView bytes);
 /// Errors of all three: kCorrupt, kUnsupported.
 Result<MirrorChange> decode_mirror_change(const MirrorCommand& command);

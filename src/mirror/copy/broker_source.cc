@@ -178,22 +178,26 @@ Result<std::vector<FetchedRecords>> BrokerSource::fetch(Task& task, ByteCount ma
       if (member == members_.end()) continue;
       const ReadPosition& at = member->second;
       if (by_id_ && topic.topic_id != at.id) continue;
+      const Result<client::Page> read =
+          client::in_range(client::page_of(response, part, at.topic, at.offset, false),
+                           {at.topic, at.key.partition});
+      const client::Page page = read.value_or(client::Page{});
       all.push_back({at.key,
                      at.offset,
                      {},
-                     part.records.flat(),
-                     part.log_start_offset,
-                     part.high_watermark,
-                     is_kafka_ ? kNoOffset : part.last_stable_offset});
-      Result<> valid = client::check_code(part.error_code, "Fetch");
+                     page.batches,
+                     page.start,
+                     page.end,
+                     is_kafka_ ? kNoOffset : page.stable});
+      Result<> valid = read ? Result<>() : std::unexpected(read.error());
       if (valid && !by_id_) valid = check_id(ids, at);
       if (!valid) all.back().error = valid.error();
       if (BatchView::of(all.back().records)) served_ = member->first;
       if (valid && fetched_has_gap(all.back())) to_check[all.size() - 1] = at;
       if (!is_kafka_) continue;
       Unread& unread = unread_[member->first];
-      if (!valid || !all.back().records.empty() || unread.end != part.high_watermark)
-        unread = {part.log_start_offset, part.high_watermark, runtime_.now()};
+      if (!valid || !page.batches.empty() || unread.end != page.end)
+        unread = {page.start, page.end, runtime_.now()};
     }
   for (const auto& [index, at] : to_check) {
     if (const Result<> sure = check_last_gap(task, at, all[index]); !sure)

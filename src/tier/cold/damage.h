@@ -48,6 +48,9 @@ inline std::vector<DamageItem> damage_items(const ClusterImage& image) {
 
 /// All zero if there is none.
 inline DamageItem damage_item(const ClusterImage& image, const PartitionKey& key) {
+  // Every tiered partition asks once a second, and damage is rare.
+  if (image.archive_items().lower_bound("damage/") == image.archive_items().lower_bound("damage0"))
+    return {};
   const auto found = image.archive_items().find(DamageItem{key}.name());
   return found == image.archive_items().end() ? DamageItem{} : DamageItem::decode(found->second);
 }

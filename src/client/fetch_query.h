@@ -32,7 +32,7 @@ struct FetchPosition {
 struct Page {
   enum class State : uint8_t {
     kRecords,     ///< `batches` has bytes. The last batch may be cut, and may be the only one.
-    kEmpty,       ///< There is nothing to read, or the response had no room for it.
+    kEmpty,       ///< There is nothing to read, or the response had no space for it.
     kThrottled,   ///< The broker has withheld the records, for a quota or for lack of memory.
     kLoading,     ///< The broker is reading the records from its bucket.
     kRedirected,  ///< The broker names another replica to read from (KIP-392).

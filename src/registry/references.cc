@@ -47,7 +47,7 @@ struct TableFinder {
   }
 
   const Table& table;
-  schema::Type type;  ///< Of the schema at which the walk begins.
+  schema::Type type;  ///< The type of the schema at which the walk begins.
 };
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace taffrail {
 
 class Access;
 
-/// Who may send an action. The rights are those on the cluster.
+/// The clients that may send an action. The rights are those on the cluster.
 enum class Sender : uint8_t {
   kAnyone,
   kDescribe,

@@ -19,7 +19,7 @@ Values partitions_run(Cluster cluster, int topics, double& others) {
   for (int topic = 0; topic < topics; ++topic)
     create_topic(cluster.ports(), "many-" + std::to_string(topic), kMany, 1);
   const double created = now() - begin;
-  sleep_until(now() + 1 + topics);
+  sleep_until(now() + 62);  // A new partition is idle from its second round of housekeeping on.
   const double each = (cluster.rss() - before) / kMany / topics;
   const double cpu = cluster.cpu();
   const double from = now();

@@ -190,7 +190,8 @@ Result<> Applier::apply_through(Task& task, LogIndex end) {
     if (concerns_readers) p_.wake_watches(true);
     p_.transactions.report_applied_markers();
     p_.queues.on_applied();
-    if (p_.snapshots.is_due() || p_.log_start.is_pending()) p_.housekeeping_wake.notify_all();
+    if (p_.is_resting || p_.snapshots.is_due() || p_.log_start.is_pending())
+      p_.housekeeping_wake.notify_all();
   }
   return {};
 }

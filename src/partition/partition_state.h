@@ -127,6 +127,7 @@ struct PartitionState : GroupEvents {
 
   ProducerTable producers;
   WaitQueue housekeeping_wake;
+  bool is_resting = false;  ///< Housekeeping has rare rounds, until an entry wakes it.
 
   Applier applier{*this};
   Snapshots snapshots{*this};

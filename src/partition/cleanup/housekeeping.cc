@@ -19,11 +19,36 @@ Instant next_housekeeping(Instant now, Duration interval, const PartitionKey& ke
   return now + interval - Duration{(now - Instant{} + interval - phase).ns % interval.ns};
 }
 
+/// An idle replica has a round only after this many intervals. By default that is Kafka's interval.
+constexpr int64_t kIntervalsWhileIdle = 10;
+
+// Whether a round would find nothing to do until the next entry, apart from the scrub. Retention
+// has its own timer, and node/shard/silent_brokers.h reports a follower that falls silent. The rare
+// rounds remain for a step of the wall clock, and for a proposal that has failed.
+bool is_at_rest(const PartitionState& s) {
+  const Duration rest = s.options.housekeeping_interval * kIntervalsWhileIdle;
+  if (s.applier.last().index < s.log.last_index() || s.log_start.is_pending() ||
+      !s.queues.table().empty() || s.tiering.applied() ||
+      s.mirroring.role() != MirrorRole::kWritable || !s.idle_producers.can_wait(rest))
+    return false;
+  return s.role != Role::kLeader ||
+         std::ranges::all_of(s.group->members(), [&](const RaftGroup::MemberView& member) {
+           return member.replica == s.driver.self() || member.match >= s.log.last_index() ||
+                  std::ranges::count(s.in_sync, member.replica.node) == 0;
+         });
+}
+
 }  // namespace
 
 void PartitionState::run_housekeeping(Task& task) {
-  Instant next_round = next_housekeeping(runtime.now(), options.housekeeping_interval, key);
+  const Duration interval = options.housekeeping_interval;
+  Instant next_round = next_housekeeping(runtime.now(), interval, key);
+  LogIndex seen{-1};  // The log's last entry at the last round.
   while (!task.cancelled()) {
+    if (is_resting && log.last_index() != seen) {
+      is_resting = false;
+      next_round = std::min(next_round, next_housekeeping(runtime.now(), interval, key));
+    }
     if (log_start.is_due()) {
       const Result<> moved = log_start.move(task);
       if (moved) continue;
@@ -49,8 +74,14 @@ void PartitionState::run_housekeeping(Task& task) {
     const Result<> woken = housekeeping_wake.wait(task, wake);
     if (!woken && woken.error().code == Errc::kCancelled) return;
     if (runtime.now() < next_round) continue;
-    next_round = next_housekeeping(runtime.now(), options.housekeeping_interval, key);
+    next_round = next_housekeeping(runtime.now(), interval, key);
+    const LogIndex before = std::exchange(seen, log.last_index());
     run_housekeeping_round(task);
+    is_resting = before == log.last_index() && is_at_rest(*this);
+    if (!is_resting || scrubber.due_at() <= next_round) continue;
+    next_round = next_housekeeping(runtime.now(), interval * kIntervalsWhileIdle, key);
+    if (scrubber.due_at() < next_round)
+      next_round = next_housekeeping(scrubber.due_at(), interval, key);
   }
 }
 

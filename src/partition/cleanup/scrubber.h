@@ -16,6 +16,8 @@ class Scrubber {
 
   /// Reads the pieces that have become due since the last call.
   void scrub_due(Task& task);
+  /// When the next piece is due, once scrub_due() has been called.
+  Instant due_at() const { return due_at_; }
 
  private:
   void scrub_snapshot(Task& task);

@@ -40,6 +40,10 @@ void IdleProducers::sample_progress() {
   samples_.emplace_back(p_.applier.last().index, now);
 }
 
+bool IdleProducers::can_wait(Duration time) const {
+  return p_.producers.size() == 0 || time <= expiration_in(p_.options) / kSamplesPerExpiration;
+}
+
 bool IdleProducers::is_idle_by_date(const ProducerState& producer, WallTime time) const {
   const LogIndex last = producer.last_entry.index;
   const int64_t expiration_ms = expiration_in(p_.options).ms();

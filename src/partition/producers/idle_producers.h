@@ -30,6 +30,8 @@ class IdleProducers {
   void sample_progress();
   /// On the leader, proposes to forget the producers that are idle.
   void propose_expiry(Task& task);
+  /// Whether a delay of `time` before the next proposal would be within the expiry's precision.
+  bool can_wait(Duration time) const;
 
  private:
   bool is_idle_by_date(const ProducerState& producer, WallTime time) const;

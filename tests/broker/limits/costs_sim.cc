@@ -267,24 +267,54 @@ TEST(CostsOfNothing, AreHeartbeatsAndThePositionsOfTheNodes) {
   });
 }
 
-TEST(CostsOfNothing, PartitionsThatOpenedTogetherHaveTheirHousekeepingApart) {
-  constexpr int32_t kPartitions = 400;
+TEST(CostsOfNothing, PartitionsHaveTheirHousekeepingApartAndThenRarely) {
+  constexpr uint64_t kPartitions = 2000;
   NodeConfig config = exact_config();
   config.housekeeping_interval = 10_s;
+  config.scrub_round = 100'000_s;
   BrokerWorld w(2, 1, config, exact_knobs());
   w.create_topic("t", kPartitions, 1);
-  w.world.run_for(25_s);
-  uint64_t all = 0;
-  uint64_t most = 0;
-  for (int step = 0; step < 100; ++step) {
+  const auto turns_in = [&](Duration time) {
     const uint64_t before = w.world.turns(w.cluster.broker(0)).at(0);
-    w.world.run_for(100_ms);
-    const uint64_t turns = w.world.turns(w.cluster.broker(0)).at(0) - before;
-    all += turns;
-    most = std::max(most, turns);
+    w.world.run_for(time);
+    return w.world.turns(w.cluster.broker(0)).at(0) - before;
+  };
+  w.world.run_for(10_s);
+  uint64_t busy = 0;
+  for (int step = 0; step < 100; ++step) {
+    const uint64_t turns = turns_in(100_ms);
+    EXPECT_LT(turns, kPartitions / 8);
+    busy += turns;
   }
-  EXPECT_GE(all, uint64_t{kPartitions});
-  EXPECT_LT(most, uint64_t{kPartitions} / 8);
+  EXPECT_GE(busy, kPartitions * 9 / 10);
+  w.world.run_for(20_s);
+  EXPECT_LT(turns_in(10_s), busy - kPartitions * 3 / 4);
+}
+
+TEST(CostsOfNothing, AnIdlePartitionStillDropsASilentFollowerInTime) {
+  for (const bool is_killed : {true, false}) {
+    NodeConfig config = small_config();
+    config.housekeeping_interval = 10_s;
+    config.scrub_round = 100'000_s;
+    config.replica_lag_max = 10_s;
+    BrokerWorld w(2, 3, config);
+    w.create_topic("t", 30, 3);
+    w.world.run_for(40_s);
+    const auto count_in_sync = [&] {
+      size_t count = 0;
+      for (const Partition* partition : w.cluster.node(0)->context().partitions())
+        if (partition->is_leader() && partition->topic_name() == "t")
+          count += std::ranges::count(partition->in_sync(), sim::id_of_broker(2));
+      return count;
+    };
+    ASSERT_GT(count_in_sync(), 0U);
+    if (is_killed)
+      w.world.kill(w.cluster.broker(2));
+    else
+      w.world.power_cut(w.cluster.broker(2));
+    w.world.run_for(25_s);
+    EXPECT_EQ(count_in_sync(), 0U) << is_killed;
+  }
 }
 
 }  // namespace

@@ -46,18 +46,12 @@ std::string run_tool(const Setup& setup, const Cluster& cluster, const std::stri
   words.insert(words.end(), arguments.begin(), arguments.end());
   const std::string log = setup.scratch + "/tool.txt";
   remove_tree(log);
-  // Kafka's new files need new pages, as in produce_run().
-  constexpr double kHeadStart = 32 << 20;
-  Hoard hoard((cluster.is_beside() ? 1.1 * expected_bytes : 0) + kHeadStart);
-  hoard.give(kHeadStart);
-  double written = cluster.written();
+  const WarmPages pages(1.1 * expected_bytes);
   Child tool(words, log, /*pinned=*/false);
   std::optional<int> status;
   for (const double until = now() + kToolSecondsMax; !(status = tool.poll());
        sleep_until(now() + 0.05)) {
     if (now() > until) die(name + " did not end within ten minutes");
-    const double before = std::exchange(written, cluster.written());
-    hoard.give(1.1 * (written - before));
   }
   std::ostringstream output;
   output << std::ifstream(log).rdbuf();

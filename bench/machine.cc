@@ -184,6 +184,19 @@ void Hoard::give(double bytes) {
   }
 }
 
+constexpr double kHeadStart = 64 << 20;
+
+WarmPages::WarmPages(double bytes) : hoard_(bytes + kHeadStart) {
+  hoard_.give(kHeadStart);
+  thread_ = std::jthread([this](const std::stop_token& stop) {
+    for (double most = page_cache_bytes(); !stop.stop_requested(); sleep_until(now() + 0.02)) {
+      const double growth = std::max(0.0, page_cache_bytes() - most);
+      hoard_.give(1.1 * growth);
+      most += growth;
+    }
+  });
+}
+
 Child::Child(std::vector<std::string> arguments, const std::string& log, bool pinned) {
   std::vector<char*> words;
   for (std::string& a : arguments) words.push_back(a.data());

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace taffrail::bench {
@@ -64,6 +65,16 @@ class Hoard {
   size_t size_ = 0;
   size_t given_ = 0;
   double owed_ = 0;
+};
+
+/// While it exists, a Hoard is freed as fast as the page cache grows, whichever program writes.
+class WarmPages {
+ public:
+  explicit WarmPages(double bytes);
+
+ private:
+  Hoard hoard_;
+  std::jthread thread_;
 };
 
 /// CPU seconds of a process so far, all threads, to the nanosecond.

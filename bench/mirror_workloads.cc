@@ -87,6 +87,7 @@ Values copy_run(const Setup& setup, double& others, bool by_mirror_maker) {
   Wire target(west.ports()[0]);
   const int64_t all = count_records(source, kPartitions);
 
+  const WarmPages pages(1.1 * static_cast<double>(bytes));
   Tool tool = by_mirror_maker ? start_mirror_maker(setup, east, west) : add_mirror(setup, west);
   tool.await([&] { return count_records(target, kPartitions) >= all / 3; });
   const Stretch stretch(west);

@@ -28,26 +28,6 @@ constexpr double kCatchUpBytesPerSecond = 200e6;
 
 enum class During : uint8_t { kNothing, kCatchUp, kCompaction, kJoin };
 
-/// While it exists, touched memory is freed as fast as the page cache grows. Hoard has the reason.
-class WarmPages {
- public:
-  explicit WarmPages(double bytes)
-      : hoard_(bytes + kHeadStart), thread_([this](const std::stop_token& stop) { run(stop); }) {}
-
- private:
-  static constexpr double kHeadStart = 32 << 20;
-  void run(const std::stop_token& stop) {
-    hoard_.give(kHeadStart);
-    for (double most = page_cache_bytes(); !stop.stop_requested(); sleep_until(now() + 0.02)) {
-      const double growth = std::max(0.0, page_cache_bytes() - most);
-      hoard_.give(1.1 * growth);
-      most += growth;
-    }
-  }
-  Hoard hoard_;
-  std::jthread thread_;
-};
-
 /// False if `done` did not hold within `seconds`.
 bool await(double seconds, const std::function<bool()>& done) {
   for (const double until = now() + seconds; !done(); sleep_until(now() + 0.05))

@@ -19,7 +19,6 @@ constexpr uint64_t kWarmBytes = uint64_t{384} << 20;
 /// the ceiling's file is.
 constexpr uint64_t kWarmLogBytes = uint64_t{128} << 20;
 /// Warm memory that is free when the clock starts.
-constexpr double kHeadStart = 64 * kMiB;
 
 /// `bytes` holds for the default of --records.
 uint64_t scaled(const Setup& setup, uint64_t bytes) {
@@ -56,6 +55,7 @@ Values sustained_run(Cluster cluster, double& others) {
     values.push_back({phase + ": CPU per GB", "s", cost.cpu / gb});
   };
   produce(kWarmBytes);
+  const WarmPages pages(2.2 * kKept);
   measure("new files", 0);
   produce(kKept);
   measure("with retention", 20);
@@ -214,13 +214,9 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
   produce_closed(leaders, requests, kConnections, kDepth, kWarmLogBytes);
   cluster.wait_in_segments();
 
-  // Kafka's new files need new pages. Taffrail writes past the cache, the ceiling into old pages.
-  const double copies = cluster.is_beside() ? 1.1 * replicas : 0;
-  Hoard hoard(copies * static_cast<double>(bytes) + kHeadStart);
-  hoard.give(kHeadStart);
+  const WarmPages pages(1.1 * replicas * static_cast<double>(bytes));
   const Stretch stretch(cluster);
-  Outcome out = produce_closed(leaders, requests, connections, kDepth, bytes,
-                               [&](uint32_t size) { hoard.give(copies * size); });
+  Outcome out = produce_closed(leaders, requests, connections, kDepth, bytes);
   const double answered = stretch.brokers_so_far();
   // The measurement runs until the last byte is in a segment.
   cluster.wait_in_segments();

@@ -287,7 +287,7 @@ TEST(CostsOfNothing, PartitionsHaveTheirHousekeepingApartAndThenRarely) {
     busy += turns;
   }
   EXPECT_GE(busy, kPartitions * 9 / 10);
-  w.world.run_for(20_s);
+  w.world.run_for(70_s);
   EXPECT_LT(turns_in(10_s), busy - kPartitions * 3 / 4);
 }
 

@@ -1,4 +1,6 @@
-cmake_minimum_required(VERSION 3.25)
+# The program has to build from the packages of Debian 12, whose CMake is 3.25.
+cmake_minimum_required(VERSION 3.25...4.4)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # No source is a module.
 # clang compiles the cold sources and the tests in half the time of g++. CXX or CMAKE_CXX_COMPILER chooses another compiler.
 if(NOT CMAKE_CXX_COMPILER AND NOT CMAKE_TOOLCHAIN_FILE AND NOT DEFINED ENV{CXX})
   find_program(TAFFRAIL_CLANG clang++-19)

@@ -29,7 +29,7 @@ def taffrail() -> Path:
 
 
 def java() -> Path:
-    return program("java", "Install a JDK 17 (on Debian: apt install default-jdk-headless).")
+    return program("java", "Install a JDK 25.")
 
 
 def fetch(what: str, *command: str | Path) -> None:

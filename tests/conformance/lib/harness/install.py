@@ -93,6 +93,12 @@ def command(name: str) -> Callable[[], bool]:
     return lambda: shutil.which(name) is not None
 
 
+def require(name: str, what: str) -> None:
+    """For a program of which Debian has too old a version."""
+    if not shutil.which(name):
+        raise Failed(f"needed, and not on the PATH: {what}")
+
+
 def place(client: str, also: Sequence[str] = ()) -> str:
     """Where what belongs to the client in its present state goes. `also`: other folders that it is
     made of."""
@@ -172,7 +178,7 @@ JVM = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 def jars(pom: str, where: str) -> None:
     """The jars that a pom names, and what they need, in where/lib."""
-    packages([(command("javac"), "default-jdk-headless"), (command("mvn"), "maven")])
+    require("mvn", "Maven 3.10, with a JDK 25")
     step(
         [
             "mvn",
@@ -209,7 +215,7 @@ def java(client: str, *borrowed: tuple[str, str]) -> Command:
         )
 
     def commands() -> list[str]:
-        packages([(command("java"), "default-jdk-headless")])
+        require("java", "Java 25")
         where = built(client, build, tuple(sorted({other for other, _ in borrowed})))
         return [
             *JVM,
@@ -224,7 +230,7 @@ def java(client: str, *borrowed: tuple[str, str]) -> Command:
 
 def tools(folder: str = "tools") -> list[str]:
     """A command that a class of the tools or the broker is appended to. `kafka3` has Kafka 3."""
-    packages([(command("java"), "default-jdk-headless")])
+    require("java", "Java 25")
     where = built(folder, lambda place: jars(source(folder, "pom.xml"), place))
     # As their scripts start them, but for the heap: several of them are short.
     return [*JVM, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{where}/lib/*"]
@@ -239,11 +245,10 @@ def command_lines() -> list[str]:
 def pipelines(names: Sequence[str] = ()) -> list[str]:
     """The packages of these examples, or of all, and the program that tests the examples."""
     scripts = [os.path.join(EXAMPLES_FOLDER, name, "run") for name in names]
-    wanted = [(command("javac"), "default-jdk-headless"), (command("mvn"), "maven")]
+    require("mvn", "Maven 3.10, with a JDK 25")
     if not names or "postgres-to-postgres" in names:
         debian = "/usr/lib/postgresql/*/bin/initdb"
-        wanted.append((lambda: bool(shutil.which("initdb") or glob.glob(debian)), "postgresql"))
-    packages(wanted)
+        packages([(lambda: bool(shutil.which("initdb") or glob.glob(debian)), "postgresql")])
     for script in scripts or sorted(glob.glob(os.path.join(EXAMPLES_FOLDER, "*", "run"))):
         step([script, "--fetch-only"], fetches=True)
     return [sys.executable, os.path.join(HERE, "pipelines")]
@@ -251,7 +256,7 @@ def pipelines(names: Sequence[str] = ()) -> list[str]:
 
 def apps() -> list[str]:
     """The same for what is built on Kafka's clients, and the word count of Streams."""
-    packages([(command("java"), "default-jdk-headless")])
+    require("java", "Java 25")
 
     def build(where: str) -> None:
         jars(source("apps", "pom.xml"), where)
@@ -279,7 +284,7 @@ def apps() -> list[str]:
 
 def registry() -> list[str]:
     """The schema registry, a program in one jar that names the others."""
-    packages([(command("java"), "default-jdk-headless"), (command("mvn"), "maven")])
+    require("mvn", "Maven 3.10, with a JDK 25")
     where = built(
         "registry",
         lambda place: step(
@@ -303,7 +308,7 @@ def go(client: str, program: str = "") -> Command:
     name = program or os.path.basename(client)
 
     def build(where: str) -> None:
-        packages([(command("go"), "golang-go")])
+        require("go", "Go 1.27")
         env = {"GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly"}
         step(["go", "mod", "download"], fetches=True, cwd=source(client, ""), env=env)
         target = [where, "./..."] if program else [os.path.join(where, name), "."]
@@ -333,10 +338,9 @@ def queues() -> list[str]:
 
 def rust() -> list[str]:
     def build(where: str) -> None:
+        require("cargo", "Rust 1.100")
         packages(
             [
-                (command("cargo"), "cargo-web"),
-                (command("rustc"), "rustc-web"),
                 (command("c++"), "g++"),
                 (command("make"), "make"),
                 (command("pkg-config"), "pkg-config"),
@@ -358,13 +362,13 @@ def rust() -> list[str]:
 
 def node(client: str, *arguments: str) -> Command:
     def build(where: str) -> None:
-        packages([(command("npm"), "npm")])
+        require("npm", "Node.js 26")
         for name in ("package.json", "package-lock.json", "client.js"):
             shutil.copy(source(client, name), where)
         step(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], fetches=True, cwd=where)
 
     def commands() -> list[str]:
-        packages([(command("node"), "nodejs")])
+        require("node", "Node.js 26")
         return ["node", os.path.join(built(client, build), "client.js"), *arguments]
 
     return commands

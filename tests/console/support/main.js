@@ -42,7 +42,7 @@ for (const file of readdirSync(join(ROOT, 'tests/console')).filter((name) => nam
 if (chosen.length === 0) throw new Error(`No test has ${filters.join(' or ')} in its name.`);
 if (values.screenshots) mkdirSync(values.screenshots, {recursive: true});
 
-/** @type {import('playwright-core')} */
+/** @type {typeof import('playwright-core')} */
 const {chromium} = load('playwright-core');
 const browser = await chromium.launch({
   executablePath: findChromium(), handleSIGINT: false, handleSIGTERM: false,

@@ -22,7 +22,7 @@ function drawBroker(broker) {
     columns: [
       {title: 'Data directory', class: 'mono wide', cell: (disk) => disk.path},
       {title: 'Size of replicas', number: true, cell: (disk) => bytes(disk.size_bytes)},
-      {title: 'File system', class: 'nowrap', cell: diskUse},
+      {title: 'File system', class: 'nowrap', cell: (disk) => diskUse(disk)},
     ],
   })];
 }

@@ -68,7 +68,7 @@ DirectWrites::Step DirectWrites::next_step(int fd, uint64_t position, uint64_t t
   return {left - left % page, true};
 }
 
-uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
+uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into, int& error) {
   const Fd direct(
       ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
   uint64_t done = 0;
@@ -79,6 +79,7 @@ uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
     const MutableBytes buffer = staging.bytes();
     const ssize_t got = ::pread(direct.get(), buffer.data(), buffer.size(),
                                 static_cast<off_t>(position + done - skip));
+    if (got < 0 && (errno == EIO || errno == EILSEQ || errno == ENODATA)) error = errno;
     if (got <= static_cast<ssize_t>(skip)) break;
     const uint64_t useful = std::min(static_cast<uint64_t>(got) - skip, left);
     std::memcpy(into.data() + done, buffer.data() + skip, useful);

@@ -50,7 +50,8 @@ inline constexpr uint64_t kReadPastCache = 8 << 20;
 /// The same for a Sweep, whose headers are worth caching.
 inline constexpr uint64_t kSweepPastCache = 4 << 10;
 /// Reads past the page cache: bytes that are read once would evict those that others read. Returns
-/// how much. What the disk or the file system would not give this way is left to a cached read.
-uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into);
+/// how much. What the file system would not give this way is left to a cached read. If the disk
+/// cannot read the bytes, it sets `error`, because a cached copy would hide that from the scrub.
+uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into, int& error);
 
 }  // namespace taffrail::posix

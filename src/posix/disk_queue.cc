@@ -65,8 +65,8 @@ void write_all(DiskOp& op) {
 }
 
 void read_all(DiskOp& op) {
-  if (op.past_cache) op.bytes = read_past_cache(op.fd, op.position, op.into);
-  while (op.bytes < op.into.size()) {
+  if (op.past_cache) op.bytes = read_past_cache(op.fd, op.position, op.into, op.error);
+  while (op.error == 0 && op.bytes < op.into.size()) {
     const ssize_t got = pread(op.fd, op.into.data() + op.bytes, op.into.size() - op.bytes,
                               static_cast<off_t>(op.position + op.bytes));
     if (got < 0) {

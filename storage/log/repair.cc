@@ -70,7 +70,11 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
       task, store_.runtime().disk(), key_, home_.directory(), entries.front().meta.index,
       entries.front().meta.base_offset, Segment::Kind::kPatch));
   TRY(patch->append(task, entries, crcs));
-  TRY(patch->sync(task));
+  if (const Result<> synced = patch->sync(task); !synced) {
+    // The page cache would show the next start bytes that the disk does not have.
+    (void)store_.runtime().disk().remove(task, patch->path());
+    return synced;
+  }
   // The log may have got another beginning meanwhile: then the file is of no use, and the next
   // start drops it.
   if (outline_.cuts() != cuts || patch->next() <= first_index()) return {};

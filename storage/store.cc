@@ -59,6 +59,23 @@ Result<std::unique_ptr<Store>> Store::open(Task& task, Runtime& runtime, StoreOp
   return store;
 }
 
+constexpr Duration kLateCompaction = 10_s;
+
+Result<Mutex::Lock> Store::lock_compaction(Task& task) {
+  const Instant asked = runtime().now();
+  const auto waiting = compactions_waiting_since_.insert(asked);
+  Result<Mutex::Lock> turn = compaction_.lock(task);
+  compactions_waiting_since_.erase(waiting);
+  if (turn) was_compaction_late_ = runtime().now() > asked + kLateCompaction;
+  return turn;
+}
+
+bool Store::is_compaction_late() const {
+  return was_compaction_late_ ||
+         (!compactions_waiting_since_.empty() &&
+          runtime_.now() > *compactions_waiting_since_.begin() + kLateCompaction);
+}
+
 void Store::allow_data_files() {
   if (data_.allowed() || options_.data_file_bytes == 0) return;
   data_.allow();

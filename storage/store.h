@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -72,7 +73,9 @@ class Store final : private Wal::Listener {
   /// cannot open the store afterwards.
   void allow_data_files();
   /// Hold this during a pass of compaction: the shard has memory for one map of keys.
-  Result<Mutex::Lock> lock_compaction(Task& task) { return compaction_.lock(task); }
+  Result<Mutex::Lock> lock_compaction(Task& task);
+  /// Whether a pass has been waiting for that for ten seconds, or the present one did.
+  bool is_compaction_late() const;
   /// Has the log's committed entries moved to segments, even if they are few. Does not wait.
   void flush_committed(const Log& log);
   /// Asks that the entries which logs have durably dropped leave the files of the write-ahead log.
@@ -148,6 +151,8 @@ class Store final : private Wal::Listener {
   std::move_only_function<void(const Error&)> failed_hook_;
   std::move_only_function<void(const PartitionKey&)> hole_hook_;
   std::pair<ByteCount, Instant> missing_;
+  std::multiset<Instant> compactions_waiting_since_;
+  bool was_compaction_late_ = false;
   Mutex compaction_;
   std::unique_ptr<Wal> wal_;
   std::unique_ptr<Promises> promises_;

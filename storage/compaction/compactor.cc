@@ -10,6 +10,7 @@
 #include "runtime/limit.h"
 #include "storage/compaction/key_map.h"
 #include "storage/notes.h"
+#include "storage/store.h"
 
 // Newer versions of CRoaring have their classes in this namespace, older ones in none.
 namespace roaring {}
@@ -184,7 +185,8 @@ Result<> Compactor::pause(ByteCount bytes) {
   }
   // A pass must take less time than the producers need to write as much again.
   if (pauses_++ % 64 == 0) {
-    is_behind_ = plan_.is_late || log_.size_bytes() > began_with_ + began_with_ / 2;
+    is_behind_ =
+        log_.store().is_compaction_late() || log_.size_bytes() > began_with_ + began_with_ / 2;
     background_.set_behind(is_behind_);
   }
   records_in_turn_ = 0;

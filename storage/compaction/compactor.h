@@ -41,7 +41,6 @@ struct CompactionPlan {
   std::function<WallTime()> stamp = nullptr;
   /// The entries may have far fewer records than offsets, so a further reading counts them.
   bool is_sparse = false;
-  bool is_late = false;  ///< The passes of this shard have a backlog, so it is no Background work.
 };
 
 struct CompactionPass {

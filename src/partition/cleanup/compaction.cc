@@ -228,10 +228,7 @@ Result<> Compaction::compact_through(Task& task, LogIndex through,
                                      std::optional<WallTime> cleared) {
   const bool by_config = p_.config.compacts();
   do {
-    constexpr Duration kLate = 10_s;
-    const Instant asked = p_.runtime.now();
     const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task));
-    const bool is_late = p_.runtime.now() > asked + kLate;
     if (through < p_.log.prefix().index) return {};
     // A replica that takes this file learns a new log start only from the file or from its entry.
     if (p_.log_start.is_pending()) return fail(Errc::kBusy);
@@ -241,7 +238,7 @@ Result<> Compaction::compact_through(Task& task, LogIndex through,
         (by_config && !p_.config.compacts()))
       return fail(Errc::kBusy);
     CompactedWriter writer(p_.log);
-    const Result<> done = run_pass(task, through, cleared, is_late, writer);
+    const Result<> done = run_pass(task, through, cleared, writer);
     writer.close(task);
     TRY(done);
   } while (p_.log.prefix().index < through);
@@ -249,7 +246,7 @@ Result<> Compaction::compact_through(Task& task, LogIndex through,
 }
 
 Result<> Compaction::run_pass(Task& task, LogIndex through, std::optional<WallTime> cleared,
-                              bool is_late, CompactedWriter& writer) {
+                              CompactedWriter& writer) {
   const Instant began = p_.runtime.now();
   const auto beginning = [this] {
     return std::tuple(p_.log.prefix(), p_.log.compacted(), p_.config.compacted,
@@ -269,7 +266,6 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, std::optional<WallTi
                       .bytes_per_second = p_.config.cleaner_bytes_per_second,
                       .cleared = cleared.value_or(WallTime{}),
                       .stamp = [this] { return p_.options.clearances->stamp(); }};
-  plan.is_late = is_late;
   plan.is_sparse = p_.mirroring.may_have_fillers(p_.log.prefix_offset());
   if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));

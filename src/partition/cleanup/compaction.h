@@ -60,7 +60,7 @@ class Compaction {
   Result<WallTime> obtain_clearance(Task& task);
   bool is_awaited_by_members(LogIndex through);
   Result<> compact_through(Task& task, LogIndex through, std::optional<WallTime> cleared);
-  Result<> run_pass(Task& task, LogIndex through, std::optional<WallTime> cleared, bool is_late,
+  Result<> run_pass(Task& task, LogIndex through, std::optional<WallTime> cleared,
                     CompactedWriter& writer);
   void drop_aborted_ranges(Offset clean_point);
 

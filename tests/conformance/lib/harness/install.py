@@ -176,6 +176,13 @@ def python(client: str) -> Command:
 JVM = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 
+def java_17() -> str:
+    """Clients before 3.9 cannot log in on Java 23 or newer."""
+    pattern = "/usr/lib/jvm/java-17-openjdk-*/bin/java"
+    packages([(lambda: bool(glob.glob(pattern)), "openjdk-17-jre-headless")])
+    return glob.glob(pattern)[0]
+
+
 def jars(pom: str, where: str) -> None:
     """The jars that a pom names, and what they need, in where/lib."""
     require("mvn", "Maven 3.10, with a JDK 25")
@@ -195,7 +202,7 @@ def jars(pom: str, where: str) -> None:
     )
 
 
-def java(client: str, *borrowed: tuple[str, str]) -> Command:
+def java(client: str, *borrowed: tuple[str, str], is_old: bool = False) -> Command:
     """The client's own sources, and those that it borrows: (client, file)."""
 
     def build(where: str) -> None:
@@ -204,6 +211,7 @@ def java(client: str, *borrowed: tuple[str, str]) -> Command:
         step(
             [
                 "javac",
+                *("--release", "17" if is_old else "25"),
                 "-Xlint:all",
                 "-Werror",
                 "-d",
@@ -218,7 +226,8 @@ def java(client: str, *borrowed: tuple[str, str]) -> Command:
         require("java", "Java 25")
         where = built(client, build, tuple(sorted({other for other, _ in borrowed})))
         return [
-            *JVM,
+            java_17() if is_old else JVM[0],
+            *JVM[1:],
             "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
             "-cp",
             f"{where}/classes:{where}/lib/*",
@@ -379,9 +388,11 @@ CLIENTS = {
     "kcat": kcat,
     "confluent": python("confluent"),
     "java": java("java"),
-    "java2": java("java2", *EVERY_JAVA, ("java3", "Admins.java")),
+    "java2": java("java2", *EVERY_JAVA, ("java3", "Admins.java"), is_old=True),
     "java3": java("java3", *EVERY_JAVA),
-    "java37": java("java37", *EVERY_JAVA, ("java3", "Admins.java"), ("java3", "Topics.java")),
+    "java37": java(
+        "java37", *EVERY_JAVA, ("java3", "Admins.java"), ("java3", "Topics.java"), is_old=True
+    ),
     "franz": go("franz"),
     "sarama": go("sarama"),
     "segmentio": go("segmentio"),

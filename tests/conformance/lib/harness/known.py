@@ -11,12 +11,4 @@ class Known(NamedTuple):
     why: str
 
 
-LZ4 = (
-    "The three Go clients cannot read aiokafka's LZ4 batches. Its frames carry checksums of the "
-    "compressed blocks, as the format specifies, but github.com/pierrec/lz4 compares them with the "
-    "uncompressed bytes."
-)
-CELLS = {
-    ("aiokafka lz4", f"{reader} reads"): Known(f"no end within {LIMIT} s: nothing said", LZ4)
-    for reader in ("franz", "sarama", "segmentio")
-}
+CELLS: dict[tuple[str, str], Known] = {}

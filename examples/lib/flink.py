@@ -7,7 +7,9 @@ import packages
 from pipeline import Pipeline
 
 
-def start(pipeline: Pipeline, jars: list[Path], sql: str, settings: str = "") -> None:
+def start(
+    pipeline: Pipeline, jars: list[Path], sql: str, settings: str = "", java: Path | None = None
+) -> None:
     """Starts the statements as the program "flink". `settings` are further lines of config.yaml."""
     home = pipeline.directory / "flink"
     home.mkdir(mode=0o700)
@@ -16,7 +18,7 @@ def start(pipeline: Pipeline, jars: list[Path], sql: str, settings: str = "") ->
     print("Starting Flink.")
     pipeline.start(
         "flink",
-        packages.java(),
+        java or packages.java(),
         *packages.JVM_OPTIONS,
         *(f"--add-opens=java.base/java.{package}=ALL-UNNAMED" for package in ("lang", "util")),
         f"-Djava.io.tmpdir={home}",

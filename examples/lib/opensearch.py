@@ -26,9 +26,7 @@ def start(pipeline: Pipeline) -> int:
         (home / part).mkdir()
     shutil.copy(installation() / "config" / "log4j2.properties", home / "config")
     options = [*packages.JVM_OPTIONS, f"-Djava.io.tmpdir={home}/tmp"]
-    (home / "config" / "jvm.options").write_text(
-        "\n".join([*options, "18-:-Djava.security.manager=allow"])
-    )
+    (home / "config" / "jvm.options").write_text("\n".join(options))
     settings = {
         "discovery.type": "single-node",
         "network.host": "127.0.0.1",
@@ -44,7 +42,7 @@ def start(pipeline: Pipeline) -> int:
         OPENSEARCH_HOME=str(home),
         OPENSEARCH_PATH_CONF=str(home / "config"),
         OPENSEARCH_TMPDIR=str(home / "tmp"),
-        OPENSEARCH_JAVA_HOME=str(packages.java().resolve().parent.parent),
+        OPENSEARCH_JAVA_HOME=str(packages.java_17().resolve().parent.parent),
     )
     pipeline.start("opensearch", home / "bin" / "opensearch", unprivileged=True)
     pipeline.wait_until("OpenSearch", lambda: request(port, "GET", "/_cluster/health"))

@@ -32,6 +32,14 @@ def java() -> Path:
     return program("java", "Install a JDK 25.")
 
 
+def java_17() -> Path:
+    """For Hadoop's S3 client and OpenSearch 2, which need the security manager that Java 24 lacks."""
+    home = os.environ.get("JAVA17_HOME") or next(Path("/usr/lib/jvm").glob("java-17-openjdk*"), "")
+    if not home or not Path(home, "bin", "javac").exists():
+        sys.exit("Install a JDK 17 (on Debian: openjdk-17-jdk-headless), or set JAVA17_HOME.")
+    return Path(home, "bin", "java")
+
+
 def fetch(what: str, *command: str | Path) -> None:
     print(f"Fetching {what}. This is done once.", flush=True)
     CACHE.mkdir(parents=True, exist_ok=True)

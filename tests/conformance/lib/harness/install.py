@@ -178,9 +178,9 @@ JVM = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 def java_17() -> str:
     """Clients before 3.9 cannot log in on Java 23 or newer."""
-    pattern = "/usr/lib/jvm/java-17-openjdk-*/bin/java"
-    packages([(lambda: bool(glob.glob(pattern)), "openjdk-17-jre-headless")])
-    return glob.glob(pattern)[0]
+    pattern = "/usr/lib/jvm/java-17-openjdk-*/bin/javac"
+    packages([(lambda: bool(glob.glob(pattern)), "openjdk-17-jdk-headless")])
+    return glob.glob(pattern)[0].removesuffix("c")
 
 
 def jars(pom: str, where: str) -> None:
@@ -255,6 +255,8 @@ def pipelines(names: Sequence[str] = ()) -> list[str]:
     """The packages of these examples, or of all, and the program that tests the examples."""
     scripts = [os.path.join(EXAMPLES_FOLDER, name, "run") for name in names]
     require("mvn", "Maven 3.10, with a JDK 25")
+    if not names or {"topic-to-s3", "topic-to-opensearch"} & set(names):
+        java_17()
     if not names or "postgres-to-postgres" in names:
         debian = "/usr/lib/postgresql/*/bin/initdb"
         packages([(lambda: bool(shutil.which("initdb") or glob.glob(debian)), "postgresql")])

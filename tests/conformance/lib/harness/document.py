@@ -79,7 +79,7 @@ TAIL = """
 
     ./dev conformance --all --write-docs
 
-This command fetches each client at the version above, installs the languages that are missing, runs
+This command fetches each client at the version above, installs the Debian packages that are missing, runs
 all tests and rewrites this page. It takes up to 50 minutes on two cores. A client that cannot be
 fetched or built fails the run. `tests/conformance/run --against BOOTSTRAP --clients ...` tests
 brokers that are already running, such as Apache Kafka's.
@@ -180,6 +180,8 @@ def steps(results: Results, names: Iterable[str], head: str) -> str:
 
 
 def as_kafka(results: Results) -> str:
+    if not results.known:
+        return "No test fails.\n"
     reasons = dict.fromkeys(known.CELLS[cell].why for cell in results.known)
     rows = [
         [*cell, f"`{said}`", f"`{known.CELLS[cell].against_kafka}`"]

@@ -36,7 +36,7 @@ from cases.schema_samples import Sample
 FORMATS = ("AVRO", "PROTOBUF", "JSON")
 LIBRARIES = {
     "confluent-kafka": (install.python("schemas_python"), FORMATS),
-    "Java": (install.java("schemas_java"), ("AVRO",)),
+    "Java": (install.java("schemas_java", is_old=True), ("AVRO",)),
     "franz-go": (install.go("schemas_go"), FORMATS),
     "Confluent JS": (install.node("schemas_js", "confluent"), FORMATS),
     # Its Protobuf records lack the message indexes, so no other client can read them.

@@ -171,6 +171,25 @@ TEST_F(S3Client, KeepsItsKeysWhileTheirSourceFails) {
   });
 }
 
+TEST_F(S3Client, RarelyAsksASourceThatHasNoNewerKeys) {
+  options.credentials = "container";
+  options.credentials_file.clear();
+  options.credentials_url = "http://prod.s3/keys";
+  int asked = 0;
+  script = [&](const http::Request&) -> http::Response {
+    ++asked;
+    return {200, R"({"AccessKeyId": "reader", "SecretAccessKey": "secret-of-reader",
+        "Expiration": "2026-01-01T00:00:01Z"})"};
+  };
+  run([&](Task& task, s3::Client& bucket) {
+    for (int second = 0; second < 100; ++second) {
+      EXPECT_TRUE(bucket.list(task, "", false, "", soon()));
+      ASSERT_TRUE(world.runtime(machine).sleep_for(task, 1_s));
+    }
+  });
+  EXPECT_EQ(asked, 3);
+}
+
 TEST(OwnBucket, SharesTheMemoryOfAContainer) {
   NodeConfig config;
   config.tier.url = "s3://prod";

@@ -478,6 +478,10 @@ constexpr RunSetting kRunSettings[] = {
         .means("The node setting of that name."),
     switch_setting("tier.md5", has_store).means("The store ignores CRC-32C checksums."),
     switch_setting("tier.queue", has_tiers).means("A slow worker takes jobs from `orders`."),
+    switch_setting("tier.open_transaction", has_tiers)
+        .means("After the heal, a transaction stays open while a backup is taken."),
+    switch_setting("tier.odd_lags", has_tiers)
+        .means("The cluster's least lag of compaction exceeds the greatest of `orders`."),
     switch_setting("tier.schemas", has_tiers).means("East has a schema."),
     switch_setting("tier.bare_west", has_tiers).means("West has no bucket, so it borrows nothing."),
     switch_setting("tier.quota", has_tiers)

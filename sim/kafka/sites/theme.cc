@@ -124,7 +124,8 @@ void SiteDraws::draw_store() {
   s.stated.try_emplace("clock.offset", one_of({1_ms, 1_ms, 50_ms, 1_s}).ns);
   s.stated["clock.drift_ppm"] = 100;
   if (!has_tiers(s)) return;
-  for (const char* name : {"tier.queue", "tier.schemas", "tier.bare_west"})
+  for (const char* name :
+       {"tier.queue", "tier.schemas", "tier.bare_west", "tier.open_transaction", "tier.odd_lags"})
     s.stated[name] = one_in(5);
   s.stated["tier.quota"] = one_in(8);
   s.stated["tier.racks"] = s.brokers > 2 && one_in(2);

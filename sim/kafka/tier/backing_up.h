@@ -66,6 +66,8 @@ class BackingUp : public Procedure {
   Result<std::optional<PartitionKey>> restore_line(uint64_t line_id);
   /// Returns whether the purge succeeded. The restore has to end in either case.
   Result<bool> purge_beside_restore(uint64_t line_id);
+  /// Takes and restores a whole backup while a transaction with a long timeout is open in kOrders.
+  Result<> restore_open_transaction();
   Result<> check_orders(const Topic& orders);
   Result<> check_groups(const Topic& orders);
   Result<> check_rest(const Backup& backup);

@@ -97,6 +97,7 @@ struct ObjectStore::State {
   std::map<Trouble, Instant> until = {};
   std::map<std::string, Instant> removals_from = {};
   Instant last_removal = {};
+  Instant link_busy_until = {};
   std::set<std::string> buckets = {};
 
   WallTime clock() const {
@@ -161,7 +162,8 @@ struct ObjectStore::State {
 
   http::Response get(const std::string& key, std::string_view range) {
     const auto found = store.objects.find(key);
-    if (found == store.objects.end()) return store_error(404, "NoSuchKey");
+    if (found == store.objects.end())
+      return store.hides_absence ? store_error(403, "AccessDenied") : store_error(404, "NoSuchKey");
     const std::string& bytes = found->second.bytes;
     const auto ends = split_at(range.substr(range.find('=') + 1), "-");
     const auto from = parse_number<size_t>(ends.front());
@@ -187,6 +189,8 @@ struct ObjectStore::State {
 
   http::Response change(const std::string& key, const http::Request& request, std::string body) {
     const bool is_put = request.method == "PUT";
+    if (is_put && (store.refuses_puts || (store.refuses_overwrites && store.objects.contains(key))))
+      return store_error(403, "AccessDenied");
     garble(body);
     if (has_wrong_checksum(request, body)) return store_error(400, "BadDigest");
     auto land = [this, key, is_put, bytes = std::move(body), was_swapped = store.is_swapped] {
@@ -212,6 +216,18 @@ struct ObjectStore::State {
     return {is_put ? 200 : 204};
   }
 
+  Result<> send_over_link(Task& task, Runtime& runtime, std::string_view bytes,
+                          http::BodyWriter& out) {
+    for (size_t size = 0; !bytes.empty(); bytes.remove_prefix(size)) {
+      size = std::min<size_t>(bytes.size(), 8_KiB);
+      link_busy_until = std::max(link_busy_until, world.now()) +
+                        1_s * static_cast<int64_t>(size) / store.download_bytes_per_second;
+      TRY(runtime.sleep_for(task, link_busy_until - world.now()));
+      TRY(out.write(task, bytes.substr(0, size)));
+    }
+    return {};
+  }
+
   http::Response serve(Task& task, Runtime& runtime, http::Request& request) {
     Result<std::string> body = request.more->read_all(task);
     if (!body) return store_error(400, "IncompleteBody");
@@ -219,7 +235,10 @@ struct ObjectStore::State {
       return strikes(Trouble::kErrors) ? store_error(500, "InternalError")
                                        : issue_store_keys(request.path, clock());
     if (auto refusal = refuse_store_login(request, clock())) return *refusal;
+    ++store.requests;
+    store.received_bytes += body->size();
     const bool was_swapped = store.is_swapped;
+    if (store.latency > Duration()) (void)runtime.sleep_for(task, store.latency);
     if (has(Trouble::kSlow)) (void)runtime.sleep_for(task, 1_ms * draw(4000));
     if (store.is_swapped != was_swapped) return store_error(503, "SlowDown");
     if (strikes(Trouble::kThrottle)) return store_error(503, "SlowDown");
@@ -233,6 +252,13 @@ struct ObjectStore::State {
     http::Response response = is_read ? get(key, request.header("range").value_or(""))
                               : request.method == "GET" ? list(key, request)
                                                         : change(key, request, *std::move(body));
+    if (is_read && store.download_bytes_per_second > 0) {
+      response.stream = [this, &runtime, all = std::exchange(response.body, {})](
+                            Task& t, http::BodyWriter& out) {
+        return send_over_link(t, runtime, all, out);
+      };
+      return response;
+    }
     if (!strikes(Trouble::kLostReplies)) return response;
     // The client hears nothing in time, or the connection breaks within the body.
     if (draw(3) == 3) (void)runtime.sleep_for(task, 10_s);

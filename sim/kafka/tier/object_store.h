@@ -38,6 +38,13 @@ class ObjectStore {
   /// The objects are those of another bucket, in which no late request to the first one lands.
   bool is_swapped = false;
   size_t page_keys = 1000;
+  Duration latency;                       ///< Each request waits so long.
+  int64_t download_bytes_per_second = 0;  ///< All GETs share it evenly. 0 is no limit.
+  bool hides_absence = false;  ///< A missing object gets status 403, as for keys that may not list.
+  bool refuses_overwrites = false;  ///< As under a retention lock.
+  bool refuses_puts = false;
+  uint64_t requests = 0;
+  uint64_t received_bytes = 0;
   /// Called before the change takes effect.
   std::function<void(const std::string& key, const std::string& bytes)> on_put;
   std::function<void(const std::string& key)> on_delete;

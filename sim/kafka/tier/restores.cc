@@ -147,6 +147,45 @@ Result<> BackingUp::restore_drawn(int64_t amount) {
   return insist("see users and schemas", [&] { return check_rest(backup); });
 }
 
+Result<> BackingUp::restore_open_transaction() {
+  const Topic* orders = history_.find(at_, kOrders);
+  if (orders == nullptr || !orders->is_writable()) return {};
+  const PartitionKey key{orders->id, 0};
+  client::TransactionalProducer producer(c_.at(at_), {"lingering", 10_min});
+  Backup* backup = nullptr;
+  const auto back_up_twice = [&]() -> Result<> {
+    TRY(insist("open a transaction", [&]() -> Result<> {
+      TRY(producer.init(c_.task, soon()));
+      TRY(producer.begin());
+      const client::Record record = programs_.draw_record(c_, at_, kOrders);
+      TRY(TRY(producer.send(c_.task, kOrders, 0, record, 0, soon())).wait(c_.task, soon()));
+      return {};
+    }));
+    for (int round = 0; round < 2; ++round) {
+      TRY(write(key, 3));
+      TRY(insist("back up beside an open transaction", [&]() -> Result<> {
+        const Result<Backup*> made = back_up(/*keeps=*/round == 1);
+        if (!made) (void)tend();
+        backup = TRY(made);
+        return {};
+      }));
+    }
+    backup->is_lent = true;
+    // The restore has to abort it even so.
+    if (c_.draws.hits(1, 2, "it commits")) (void)producer.commit(c_.task, soon());
+    return {};
+  };
+  const Result<> done = back_up_twice();
+  const Result<> ended =
+      insist("end a transaction", [&] { return producer.init(c_.task, soon()); });
+  producer.close(c_.task);
+  TRY(done);
+  TRY(ended);
+  judge_.check_restored(TRY(restore_one(*backup, key)));
+  ++history_.reached["open transactions restored"];
+  return {};
+}
+
 Result<> BackingUp::check_orders(const Topic& orders) {
   TRY(use(orders.site, orders.name));
   const PartitionKey key{orders.id, 0};

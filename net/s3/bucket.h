@@ -25,7 +25,8 @@ struct Part {
   ByteCount object_bytes = 0;
 };
 
-/// Any fibers of one shard may use it at once. Each call retries until its deadline.
+/// Any fibers of one shard may use it at once. Each call retries until its deadline, and
+/// passes it only to finish a response that keeps arriving.
 /// Errors: kNotFound only for NoSuchKey; kRefused, kUnavailable, kTimedOut, kCorrupt, kCancelled.
 class Bucket {
  public:

@@ -20,7 +20,8 @@ constexpr Duration kIdleTime = 10_s;
 constexpr Duration kFirstPause = 50_ms;
 constexpr Duration kPauseMax = 2_s;
 constexpr ByteCount kXmlBytesMax = 4_MiB;
-// An attempt gets this long, and a second more for each 256 KiB. A timeout doubles the sum.
+// A response may be silent for so long, and a second more for each 256 KiB of the request. A
+// timeout doubles the sum.
 constexpr Duration kAttemptTime = 3_s;
 constexpr int kFailuresOfTrouble = 3;
 
@@ -104,14 +105,15 @@ class HttpBucket final : public Client {
     const Result<Mutex::Lock> lock = trying_.lock(task, deadline);
     if (!lock) return gave_up(task);
     if (!checksum_.empty()) return checksum_;
-    // A trial that is cut short leaves its object to the next trial.
-    if (probe_.empty()) probe_ = "probe-" + to_hex(as_bytes(runtime_.entropy().bytes(8)));
+    if (probe_.empty()) probe_ = "probe-" + to_hex(as_bytes(runtime_.entropy().bytes(8))) + "-";
     Result<bool> enforced = is_enforced(task, "CRC-32C", deadline);
     // A store may also refuse a header that it does not know.
     const bool needs_md5 = enforced ? !*enforced : enforced.error().code == Errc::kRefused;
     if (needs_md5) enforced = is_enforced(task, "MD5", deadline);
     if (TRY(enforced)) checksum_ = needs_md5 ? "MD5" : "CRC-32C";
-    (void)remove(task, probe_, deadline);
+    // The listing also finds the objects of trials that were cut short.
+    if (const Result<Page> written = list(task, probe_, /*by_folder=*/false, {}, deadline))
+      for (const Listed& one : written->objects) (void)remove(task, one.key, deadline);
     if (!checksum_.empty()) return checksum_;
     trouble_ = options_.endpoint + " stores objects whose CRC-32C or MD5 checksum is wrong";
     return fail(Errc::kUnsupported, trouble_);
@@ -131,6 +133,8 @@ class HttpBucket final : public Client {
 
   WallTime own_time() const { return options_.now ? options_.now() : runtime_.wall_now(); }
   WallTime store_time() const { return {own_time().ms + skew_ms_}; }
+
+  void halve_concurrency() { busy_max_ = std::max<size_t>(std::min(busy_max_, busy_) / 2, 1); }
 
   std::unexpected<Error> gave_up(Task& task) const {
     if (task.cancelled()) return fail(Errc::kCancelled);
@@ -155,11 +159,14 @@ class HttpBucket final : public Client {
     return header;
   }
 
+  // Some stores refuse to write a name twice, or twice within a second.
+  std::string next_probe() { return probe_ + std::to_string(++probes_); }
+
   Result<bool> is_enforced(Task& task, std::string_view kind, Instant deadline) {
     const Slice bytes(probe_);
-    Call right{"PUT", probe_, {}, {checksum_header(task, kind, bytes)}, bytes};
+    Call right{"PUT", next_probe(), {}, {checksum_header(task, kind, bytes)}, bytes};
     TRY(perform(task, right, deadline));
-    Call wrong{"PUT", probe_, {}, {checksum_header(task, kind, bytes.sub(0, 1))}, bytes};
+    Call wrong{"PUT", next_probe(), {}, {checksum_header(task, kind, bytes.sub(0, 1))}, bytes};
     wrong.expects_digest_error = true;
     TRY(perform(task, wrong, deadline));
     return is_digest_error(wrong.code);
@@ -228,7 +235,10 @@ class HttpBucket final : public Client {
       return std::min(deadline, runtime_.now() + time * call.time_factor);
     };
     const auto broken = [&](const Error& error) {
-      if (error.code == Errc::kTimedOut && call.time_factor < 32) call.time_factor *= 2;
+      if (error.code == Errc::kTimedOut) {
+        if (call.time_factor < 32) call.time_factor *= 2;
+        halve_concurrency();
+      }
       idle_.clear();  // The other connections have probably ended too.
       return std::unexpected(credentials_.on_failure(error));
     };
@@ -237,7 +247,8 @@ class HttpBucket final : public Client {
     if (!head) return broken(head.error());
     const bool is_success = head->status / 100 == 2;
     const ByteCount most = is_success ? call.response_bytes_max : kXmlBytesMax;
-    const Result<Slice> body = read_body(task, *client, *head, most, time_for(most));
+    const Result<Slice> body = read_body(task, *client, *head, most, runtime_, time_for(0),
+                                         kAttemptTime * call.time_factor);
     if (!body) return broken(body.error());
     idle_.push_back({std::move(client), runtime_.now()});
     // PUT and DELETE have no body unless they have failed, which they may do under status 200.
@@ -255,8 +266,7 @@ class HttpBucket final : public Client {
     if (status == 404 && code == "NoSuchKey" && call.query.empty())
       return fail(Errc::kNotFound, "the object does not exist");
     if (status == 416) return fail(Errc::kCorrupt, "the object is too short");
-    if (code == "SlowDown" || status == 429)
-      busy_max_ = std::max<size_t>(std::min(busy_max_, busy_) / 2, 1);
+    if (code == "SlowDown" || status == 429) halve_concurrency();
     bool passes = (status >= 500 && status != 501) || status < 300 || status == 408 ||
                   status == 409 || status == 429 || code == "RequestTimeout" ||
                   code == "IncompleteBody" || is_digest_error(code);
@@ -284,8 +294,9 @@ class HttpBucket final : public Client {
   size_t busy_ = 0;
   size_t busy_max_ = kConnectionsMax;
   WaitQueue freed_;
-  Mutex trying_;  ///< Held during the trial of checksums.
-  std::string probe_;
+  Mutex trying_;       ///< Held during the trial of checksums.
+  std::string probe_;  ///< The beginning of the names of the trials' objects.
+  uint64_t probes_ = 0;
   std::string checksum_;
   std::string trouble_;
   uint64_t failed_requests_ = 0;

@@ -138,7 +138,9 @@ Result<> Credentials::renew(Task& task, WallTime now, Instant deadline) {
   const std::optional<WallTime> end = parse_rfc3339(issued.expiration);
   keys_ = std::move(issued.keys);
   renewed_at_ = runtime_.now();
-  renew_at_ = renewed_at_ + (end ? std::max(Duration::from_ms(end->ms - now.ms) / 2, 1_s) : 1_min);
+  // A source may give out the same keys beyond their end.
+  const Duration least = std::exchange(keys_end_, end) == end || !end ? 1_min : 1_s;
+  renew_at_ = renewed_at_ + std::max(Duration::from_ms(end.value_or(now).ms - now.ms) / 2, least);
   return {};
 }
 

@@ -38,6 +38,7 @@ class Credentials {
   Runtime& runtime_;
   const Options& options_;
   std::optional<Keys> keys_;
+  std::optional<WallTime> keys_end_;
   Instant renewed_at_;
   Instant renew_at_;
   Mutex renewing_;  ///< Held while the source is asked.

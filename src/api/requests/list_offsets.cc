@@ -8,6 +8,7 @@
 #include "net/memory_budget.h"
 #include "partition/tier/tiering.h"
 #include "protocol/messages/mirror_tags.h"
+#include "runtime/at_once.h"
 
 namespace taffrail::handlers {
 
@@ -20,6 +21,11 @@ const NoteKind kNoteListOffsets("api.list_offsets");
 
 /// How long after its arrival a request may wait for other replicas.
 constexpr Duration kListOffsetsWait = 2_s;
+
+/// Searches in the bucket run so many at a time, and none begins later than this. Each takes up to
+/// 10 s, and Java allows a request 30 s.
+constexpr size_t kColdSearchesAtOnce = 32;
+constexpr Duration kColdSearchesBeginWithin = 15_s;
 
 /// The first version in which a negative timestamp has a meaning. No version knows the other
 /// negative numbers.
@@ -181,6 +187,13 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal,
   report(found->offset, found->epoch);
 }
 
+bool searches_in_bucket(BrokerContext& broker, const std::string& name,
+                        const protocol::ListOffsetsRequest::Partition& asked) {
+  if (!searches(asked.timestamp)) return false;
+  const auto leader = find_leader(broker, name, asked.partition_index, asked.current_leader_epoch);
+  return leader && (*leader)->tiering().has_cold_records();
+}
+
 }  // namespace
 
 Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
@@ -195,16 +208,40 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
         Pace pace(task);
         const Instant arrived = broker.runtime().now();
         const CachedRecords cached(broker, message.topics, pace);
+        const auto answer_at = [&](Task& worker, size_t t, size_t p) {
+          answer(worker, broker, principal, reader, version,
+                 message.isolation_level == protocol::IsolationLevel::kReadCommitted, cached,
+                 arrived, message.topics[t].name, message.topics[t].partitions[p],
+                 response.topics[t].partitions[p]);
+        };
+        std::vector<std::pair<size_t, size_t>> cold;
         for (const auto& topic : message.topics) {
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
           for (const auto& partition : topic.partitions) {
             pace.step(searches(partition.timestamp) ? kStepsPerSearch : 1);
-            answer(task, broker, principal, reader, version,
-                   message.isolation_level == protocol::IsolationLevel::kReadCommitted, cached,
-                   arrived, topic.name, partition, topic_out.partitions.emplace_back());
+            const std::pair place(response.topics.size() - 1, topic_out.partitions.size());
+            auto& out = topic_out.partitions.emplace_back();
+            if (!searches_in_bucket(broker, topic.name, partition)) {
+              answer_at(task, place.first, place.second);
+              continue;
+            }
+            out.partition_index = partition.partition_index;
+            out.error_code = ErrorCode::kRequestTimedOut;
+            cold.push_back(place);
           }
         }
+        const auto search = [&](Task& worker, std::pair<size_t, size_t> place) -> Result<> {
+          if (broker.runtime().now() >= arrived + kColdSearchesBeginWithin)
+            return fail(Errc::kTimedOut);
+          response.topics[place.first].partitions[place.second].error_code = ErrorCode::kNone;
+          answer_at(worker, place.first, place.second);
+          give_way(worker);
+          return {};
+        };
+        if (!cold.empty())
+          (void)for_each_at_once(task, broker.runtime(), "api/search", std::span(cold),
+                                 kColdSearchesAtOnce, search, BegunWork::kIsCancelled);
         return response;
       });
 }

@@ -473,7 +473,7 @@ TEST_F(Uploads, RecordsThatArriveExpiredShareTheirObjects) {
       ASSERT_TRUE(runtime.sleep_for(task, 1_ms));
     }
   });
-  world.run_for(5_s);
+  world.run_for(65_s);
   EXPECT_EQ(local_start(), 1000);
   // The records fill 18 objects.
   EXPECT_LE(store.objects.size(), 30U);

@@ -15,6 +15,7 @@ const NoteKind kNoteKeepsLocal("fallback.drop");
 constexpr int64_t kPausesUntilBehind = 30;
 /// A backup that waits asks again within this time.
 constexpr Duration kCutAskedFor = 5_s;
+constexpr Duration kOldRecordsWaitMax = 5_min;
 
 Offset first_to_upload(const Partition& partition) {
   const auto table = partition.tiering().applied();
@@ -125,15 +126,24 @@ bool UploadJob::needs_object(const Partition& partition, Offset from, int64_t wa
          (from < cut_ && cut_ <= view.last_stable) || from < partition.tiering().awaited_end();
 }
 
+// Records that arrive expired would otherwise get an object for each round trip. They wait as long
+// as new ones would, up to a limit. Only the limit by size is urgent.
+Offset UploadJob::expired_for_upload(const Partition& partition) const {
+  const TopicConfig& config = partition.config();
+  const int64_t local_ms =
+      config.local_retention_ms == -2 ? config.retention_ms : config.local_retention_ms;
+  const Duration rested = uploaded_at_ ? runtime_.now() - *uploaded_at_ : kOldRecordsWaitMax;
+  if (rested < context_.pause() / 2) return {};
+  const bool goes_by_age = rested.ms() >= std::min(local_ms, kOldRecordsWaitMax.ms());
+  return partition.tiering().expired_locally(goes_by_age ? runtime_.wall_now() : WallTime{});
+}
+
 bool UploadJob::has_waiting_records(const Partition& partition) const {
   const ReadView view = partition.view();
   if (view.log_start >= view.last_stable) return false;
   const auto table = partition.tiering().applied();
   const Offset from = first_to_upload(partition);
-  // Without the pause, records that arrive expired would get an object for each round trip.
-  if (from < view.last_stable && runtime_.now() >= uploads_expired_from_ &&
-      from < partition.tiering().expired_locally(runtime_.wall_now()))
-    return true;
+  if (from < view.last_stable && from < expired_for_upload(partition)) return true;
   return needs_object(partition, from, partition.tiering().waiting_bytes) ||
          (table && table->uploaded_end() > view.log_start && needs_generation(partition));
 }
@@ -278,7 +288,7 @@ Result<> UploadJob::take(Task& task, UploadStep step) {
       return drop(task);
     case UploadStep::kUpload:
       TRY(upload(task));
-      uploads_expired_from_ = runtime_.now() + context_.pause() / 2;
+      uploaded_at_ = runtime_.now();
   }
   return {};
 }

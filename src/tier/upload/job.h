@@ -11,6 +11,29 @@
 
 namespace taffrail::tier {
 
+/// While the store refuses uploads, a shard offers it one object after each pause. The pause
+/// doubles up to 64 times its first length.
+class Refusals {
+ public:
+  bool go_on() const { return last_.has_value(); }
+  /// Errors: the last refusal, unless it is time for an attempt.
+  Result<> admit(Instant now, Duration first_pause) {
+    if (!last_) return {};
+    if (now < next_attempt_) return std::unexpected(*last_);
+    next_attempt_ = now + first_pause * (int64_t{1} << std::min(attempts_++, uint64_t{6}));
+    return {};
+  }
+  void see_put(const Result<>& outcome) {
+    if (outcome) *this = {};
+    if (!outcome && outcome.error().code == Errc::kRefused) last_ = outcome.error();
+  }
+
+ private:
+  std::optional<Error> last_;
+  Instant next_attempt_;
+  uint64_t attempts_ = 0;
+};
+
 /// What the jobs of one shard share.
 struct UploadContext {
   Shard& shard;
@@ -23,6 +46,7 @@ struct UploadContext {
   /// Full objects reuse these, because fresh pages cost more than the copy into them.
   std::vector<Slice> buffers = {};
   Precedents precedents = {};
+  Refusals refusals = {};
 
   void free_idle_buffers() { std::erase_if(buffers, std::mem_fn(&Slice::unique)); }
   /// The time between two looks at a partition, two drops, or two attempts.
@@ -76,6 +100,7 @@ class UploadJob {
   void postpone_checks() { checks_from_ = runtime_.now() + context_.pause() * 10; }
   bool needs_generation(const Partition& partition) const;
   bool needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const;
+  Offset expired_for_upload(const Partition& partition) const;
   bool has_waiting_records(const Partition& partition) const;
   void notice_move(const Partition& partition);
   Offset wanted_local_start(const Partition& partition, WallTime time) const;
@@ -132,7 +157,7 @@ class UploadJob {
   std::string failure_;
   Instant rests_until_;
   Instant drops_from_;
-  Instant uploads_expired_from_;
+  std::optional<Instant> uploaded_at_;
   std::optional<Instant> behind_since_;
   std::shared_ptr<CompactedFile> file_;  ///< The one that the present upload reads.
   Scope puts_;

@@ -96,9 +96,8 @@ struct SiteToRestore : Site {
     for (const std::string& topic : kRestoredTopics)
       EXPECT_TRUE(client::ClusterAdmin(r.cluster).trim(r.task, {topic, 0}, Offset(5), r.in()));
     const TierRequest create{.action = TierRequest::Action::kCreate, .name = "open"};
-    EXPECT_FALSE(admin::ask_tiers(r.task, r.cluster, create, r.in(5_s)));
-    EXPECT_TRUE(producer.commit(r.task, r.in()));
     EXPECT_TRUE(admin::ask_tiers(r.task, r.cluster, create, r.in()).value().backups.at(0).is_whole);
+    EXPECT_TRUE(producer.commit(r.task, r.in()));
     producer.close(r.task);
   }
 

@@ -254,7 +254,8 @@ class Cut {
       return accept(entry, now,
                     has_objects && fits ? std::max(now.newest.end, entry.start) : entry.start);
     } else if (reaches ||
-               (now.start > std::max(entry.start, now.newest.end) && now.start >= now.end)) {
+               (now.start > std::max(entry.start, now.newest.end) && now.start >= entry.end)) {
+      // No upload is to come that would serve this cut.
       fail_on(entry, "records were deleted or compacted before their upload");
     } else if (is_late) {
       omit(entry, now.trouble.empty() ? "its upload did not reach the cut in time" : now.trouble);

@@ -18,6 +18,11 @@ namespace taffrail::tier {
 std::string folder_of(const std::string& archive, const PartitionKey& key);
 /// "LINE/GENERATION-END-RANDOM", each as 16 hexadecimal digits.
 std::string name_of(uint64_t line, const ObjectId& id);
+/// The random number of an object that reaches into open transactions has these bits. No
+/// partition's table lists such an object, and its footer does not know how those transactions
+/// ended.
+inline constexpr uint64_t kTailBits = uint64_t{0xFFFF} << 48;
+inline bool is_tail(const ObjectId& id) { return id.random >= kTailBits; }
 struct ObjectKey {
   PartitionKey partition = {};
   uint64_t line = 0;

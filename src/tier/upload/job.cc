@@ -13,16 +13,14 @@ const NoteKind kNoteUploadFailed("tier.upload_failed");
 const NoteKind kNoteKeepsLocal("fallback.drop");
 
 constexpr int64_t kPausesUntilBehind = 30;
-/// A backup that waits asks again within this time.
-constexpr Duration kCutAskedFor = 5_s;
 constexpr Duration kOldRecordsWaitMax = 5_min;
+
+}  // namespace
 
 Offset first_to_upload(const Partition& partition) {
   const auto table = partition.tiering().applied();
   return std::max(partition.view().log_start, table ? table->uploaded_end() : kNoOffset);
 }
-
-}  // namespace
 
 int64_t local_bytes_from(const Log& log, Offset from) {
   ByteCount bytes = 0;
@@ -48,9 +46,10 @@ Result<Partition*> UploadJob::led() const {
   return partition;
 }
 
-void UploadJob::want(Offset start, Offset cut) {
-  cut_start_ = start;
-  cut_ = cut;
+void UploadJob::want(const TierPartition& cut) {
+  if (std::exchange(cut_, cut.end) != cut.end) cut_since_ = runtime_.now();
+  cut_start_ = cut.start;
+  cut_stable_ = cut.last_stable;
   cut_asked_ = runtime_.now();
 }
 
@@ -123,7 +122,8 @@ bool UploadJob::needs_object(const Partition& partition, Offset from, int64_t wa
   const auto stable_bytes = static_cast<__int128>(waiting_bytes) * (view.last_stable - from) /
                             (view.high_watermark - from);
   return stable_bytes >= broker_.config().tier.object_bytes ||
-         (from < cut_ && cut_ <= view.last_stable) || from < partition.tiering().awaited_end();
+         (from < cut_ && cut_ <= view.last_stable) || (from < cut_stable_ && is_cut_overdue()) ||
+         from < partition.tiering().awaited_end();
 }
 
 // Records that arrive expired would otherwise get an object for each round trip. They wait as long
@@ -190,7 +190,7 @@ UploadFacts UploadJob::facts_of(const Partition& partition) const {
   if (!facts.may_upload) return facts;
   facts.has_expired_records = facts.is_tiered && now >= drops_from_ &&
                               tiering.droppable(wanted_local_start(partition, runtime_.wall_now()));
-  facts.has_waiting_records = has_waiting_records(partition);
+  facts.has_waiting_records = has_waiting_records(partition) || needs_tail(partition);
   return facts;
 }
 
@@ -210,7 +210,9 @@ bool UploadJob::is_due(Partition& partition, bool may_only_check) {
   const bool uploads = facts.is_unsure || facts.needs_renewal() || facts.needs_upload();
   const bool is_held_up = facts.may_upload && from == partition.view().last_stable && from < high &&
                           tiering.waiting_bytes >= object_bytes;
-  if (!uploads && !is_held_up && !(from < std::min(cut_, high) && facts.may_upload))
+  const bool lacks_cut =
+      facts.may_upload && from < std::min(cut_, high) && !has_tail_to_cut(partition);
+  if (!uploads && !is_held_up && !lacks_cut)
     behind_since_.reset();
   else if (!behind_since_)
     behind_since_ = runtime_.now();

@@ -60,8 +60,10 @@ class UploadJob {
 
   /// Errors: kNotLeader once the leadership has ended.
   Result<Partition*> led() const;
-  /// A backup needs the records from `start` to `cut`.
-  void want(Offset start, Offset cut);
+  /// A backup needs the records from the start to the end of `cut`.
+  void want(const TierPartition& cut);
+  /// Lets `report` name the tail, if only that reaches the cut.
+  void offer_tail(const Partition& partition, TierPartition& report) const;
   /// Whether run() has something to do. A check alone counts only if `may_only_check`.
   bool is_due(Partition& partition, bool may_only_check);
   /// Does a part of the work. After a failure, nothing is due for a while.
@@ -89,6 +91,17 @@ class UploadJob {
     Result<> result = fail(Errc::kCancelled);
   };
 
+  /// Objects that carry the partition's table on into open transactions, for backups alone. They
+  /// begin at or after the cut's last stable offset, so a restore copies them and never borrows
+  /// them.
+  struct Tail {
+    std::string archive;
+    int64_t generation = 0;  ///< That of the partition's table.
+    Offset from;
+    TierState table;
+    Offset end() const { return std::max(from, table.uploaded_end()); }
+  };
+
   // job.cc
   UploadFacts facts_of(const Partition& partition) const;
   bool may_upload(const Partition& partition) const;
@@ -113,6 +126,15 @@ class UploadJob {
   Result<> drop(Task& task);
   Result<> retire(Task& task);
 
+  // tail.cc
+  /// Null unless there is one that can serve the present cut.
+  const Tail* usable_tail(const Partition& partition) const;
+  bool has_tail_to_cut(const Partition& partition) const;
+  /// Whether the backup has waited long enough for the transactions at its cut to end.
+  bool is_cut_overdue() const;
+  bool needs_tail(const Partition& partition) const;
+  Result<> upload_tail(Task& task);
+
   // objects.cc
   Instant deadline() const;
   uint64_t draw();
@@ -127,9 +149,10 @@ class UploadJob {
   Result<Offset> find_objects(Task& task, Offset wanted);
   Result<> trim(Task& task);
   Result<> upload(Task& task);
+  Result<> upload_stable(Task& task);
   Result<> send_objects(Task& task, TierState table, Offset commits_from);
   Result<std::shared_ptr<Put>> begin_put(Task& task, TierState& table, Offset from,
-                                         int64_t waiting_bytes);
+                                         int64_t waiting_bytes, bool is_of_tail = false);
   Result<> read_log(Task& task, ObjectWriter& object, Offset end, ByteCount max);
   Result<> put(Task& task, const TierState& table, Slice bytes);
   Result<> commit(Task& task, const TierState& table, bool settles = false);
@@ -145,7 +168,10 @@ class UploadJob {
   Offset doubted_end_;             ///< A lost history has deleted the cold records below it.
   Offset cut_start_ = Offset(INT64_MAX);
   Offset cut_;
+  Offset cut_stable_;
+  Instant cut_since_;
   Instant cut_asked_;
+  std::optional<Tail> tail_;
   int64_t moved_revision_ = 0;
   Offset moved_end_;         ///< The uploaded end when the last move began.
   bool is_counted_ = false;  ///< Tiering::waiting_bytes has been measured.
@@ -163,6 +189,12 @@ class UploadJob {
   Scope puts_;
 };
 
+/// A backup that waits asks again within this time.
+inline constexpr Duration kCutAskedFor = 5_s;
+/// After so many objects, other partitions and local retention get their turn.
+inline constexpr int kObjectsOfTurnMax = 16;
+
+Offset first_to_upload(const Partition& partition);
 /// The size of the committed batches from `from` on, to within a chunk. It walks the whole log.
 int64_t local_bytes_from(const Log& log, Offset from);
 int64_t compacted_at_ms(const Log& log);

@@ -14,8 +14,6 @@ const NoteKind kNoteTierPut("tier.put");
 const NoteKind kNoteTierTrim("tier.trim");
 
 constexpr size_t kPutsOfPartitionMax = 4;
-/// After so many objects, other partitions and local retention get their turn.
-constexpr int kObjectsOfTurnMax = 16;
 constexpr Duration kUploadStepMax = 20_s;
 /// A drop that takes longer to find its objects leaves the rest to the next one.
 constexpr Duration kDropSearchTime = 5_s;
@@ -44,7 +42,7 @@ Instant UploadJob::deadline() const { return runtime_.now() + kUploadStepMax; }
 
 uint64_t UploadJob::draw() {
   const std::string bytes = runtime_.entropy().bytes(8);
-  return std::max<uint64_t>(ByteReader(as_bytes(bytes)).u64(), 1);
+  return ByteReader(as_bytes(bytes)).u64() % (kTailBits - 1) + 1;
 }
 
 // The floor keeps the number above those that an unclean election has forgotten.
@@ -207,6 +205,11 @@ Result<> UploadJob::upload(Task& task) {
     return {};
   };
   TRY(TRY(led())->tiering().change(task, term_, draw_line, deadline()));
+  if (has_waiting_records(*TRY(led()))) TRY(upload_stable(task));
+  return needs_tail(*TRY(led())) ? upload_tail(task) : Result<>();
+}
+
+Result<> UploadJob::upload_stable(Task& task) {
   const Partition* partition = TRY(led());
   TierState table = *partition->tiering().applied();
   Offset commits_from;
@@ -270,18 +273,20 @@ Result<> UploadJob::send_objects(Task& task, TierState table, Offset commits_fro
 }
 
 Result<std::shared_ptr<UploadJob::Put>> UploadJob::begin_put(Task& task, TierState& table,
-                                                             Offset from, int64_t waiting_bytes) {
+                                                             Offset from, int64_t waiting_bytes,
+                                                             bool is_of_tail) {
   const TierConfig& config = broker_.config().tier;
   const ByteCount max =
       std::min(config.object_bytes,
                static_cast<ByteCount>(std::max<int64_t>(waiting_bytes, 0)) + config.block_bytes);
   if (from < table.compacted_end) TRY(led())->tiering().compacts_from = runtime_.now() + 10_min;
   auto memory = TRY(context_.shard.reserve(task, max));
-  const Offset stable = TRY(led())->view().last_stable;
+  const ReadView view = TRY(led())->view();
+  const Offset limit = is_of_tail ? view.high_watermark : view.last_stable;
   const bool ends_at_cut = from < cut_ && table.compacted_end <= cut_;
   ObjectWriter object(from, config.block_bytes, max, broker_.shard_clearances().stamp(),
                       buffer_for_object(context_, max));
-  TRY(read_log(task, object, ends_at_cut ? std::min(cut_, stable) : stable, max));
+  TRY(read_log(task, object, ends_at_cut ? std::min(cut_, limit) : limit, max));
   // Deletion and compaction drop aborted ranges, and another compacted file may have forgotten the
   // tombstone of an uploaded value.
   const Partition* partition = TRY(led());
@@ -292,7 +297,8 @@ Result<std::shared_ptr<UploadJob::Put>> UploadJob::begin_put(Task& task, TierSta
   fold_rows(table.rows, config.fold_rows);
   const auto made = std::make_shared<Put>();
   made->size_bytes = static_cast<int64_t>(object.size_bytes());
-  Slice bytes = object.finish(table, draw(), partition->producer_table().aborted());
+  Slice bytes = object.finish(table, draw() | (is_of_tail ? kTailBits : 0),
+                              partition->producer_table().aborted());
   made->table = table;
   runtime_.spawn(
       puts_, "tier/put",
@@ -359,6 +365,7 @@ Result<> UploadJob::put(Task& task, const TierState& table, Slice bytes) {
 Result<> UploadJob::commit(Task& task, const TierState& table, bool settles) {
   Tiering& tiering = TRY(led())->tiering();
   const std::string archive = context_.archive;
+  if (settles) tail_.reset();  // It may list objects that are now distrusted.
   bool is_new = false;
   const auto edit = [&](TierState& state) -> Result<> {
     // I-O1: a drop that had timed out may have been committed since `table` was made.

@@ -168,13 +168,14 @@ Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
       continue;
     on_partition(*partition);
     const auto job = jobs_.find(key);
-    if (job != jobs_.end() && uploads) job->second->want(named[key]->start, named[key]->end);
+    if (job != jobs_.end() && uploads) job->second->want(*named[key]);
     if (job != jobs_.end()) consider(job->second, uploads);
     TierPartition& out = reply.partitions.emplace_back(describe_partition(*partition));
     out.trouble = job != jobs_.end() ? job->second->trouble(*partition)
                                      : "its leader does not have the setting tier.url";
-    // A backup must not call itself whole on the word of a table whose objects may be gone.
     if (!uploads || job == jobs_.end()) continue;
+    job->second->offer_tail(*partition, out);
+    // A backup must not call itself whole on the word of a table whose objects may be gone.
     if (job->second->is_provisional(*partition))
       out.newest = {};
     else if (job->second->doubts_cold_records())

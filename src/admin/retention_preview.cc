@@ -7,10 +7,13 @@
 #include <vector>
 
 #include "admin/survey.h"
+#include "admin/tier/tiers.h"
 #include "base/printable.h"
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "client/admin/config_admin.h"
 #include "controller/configs/deletion_settings.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/image/rewinds.h"
 
 namespace taffrail::admin {
@@ -104,8 +107,14 @@ class RetentionPreview {
     losing_.insert(topic.id);
   }
 
+  /// Its text is a part of the sentence, without the subject.
+  void add_other(const PreviewedLoss& other) {
+    if (!other.text.empty()) others_.push_back(other.text);
+    losing_.insert(other.topics.begin(), other.topics.end());
+  }
+
   PreviewedLoss loss() {
-    std::vector<std::string> parts;
+    std::vector<std::string> parts = others_;
     if (!deleted_.empty())
       parts.push_back(
           fmt::format("deletes {} {}", is_estimate_ ? "about" : "up to", deleted_.text()));
@@ -187,6 +196,7 @@ class RetentionPreview {
   RecordTally deleted_;
   RecordTally compacted_;
   std::vector<std::string> bucket_topics_;
+  std::vector<std::string> others_;
   std::set<TopicId> losing_;
   size_t uncounted_ = 0;
   bool is_estimate_ = false;
@@ -249,6 +259,31 @@ Result<bool> resumes_retention(Task& task, client::Cluster& cluster,
   return std::ranges::any_of(configs, [&](const auto& set) { return pauses(set.name, set.value); });
 }
 
+// The newest backup and the newest whole one never expire.
+Result<PreviewedLoss> preview_backups(Task& task, client::Cluster& cluster,
+                                      const RetentionChanges& changes) {
+  const auto change = changes.find(std::string(kBackupRetentionConfig));
+  if (change == changes.end()) return PreviewedLoss();
+  const std::optional<int64_t> retention_ms = parse_number<int64_t>(
+      trimmed(change->second ? std::string_view(*change->second)
+                             : find_setting(broker_config_keys(), change->first)->default_value));
+  if (retention_ms.value_or(0) <= 0) return PreviewedLoss();
+  Runtime& runtime = cluster.runtime();
+  std::vector<BackupRecord> all =
+      TRY(ask_tiers(task, cluster, {TierRequest::Action::kBackups}, runtime.now() + 10_s)).backups;
+  std::ranges::reverse(all);
+  const auto whole = std::ranges::find_if(all, &BackupRecord::is_whole);
+  const WallTime limit{runtime.wall_now().ms - *retention_ms};
+  const auto count = std::ranges::count_if(all, [&](const BackupRecord& one) {
+    return &one != all.data() && (whole == all.end() || &one != &*whole) && !one.is_kept &&
+           std::max(one.time, one.claimed_at) < limit;
+  });
+  if (count == 0) return PreviewedLoss();
+  return PreviewedLoss{fmt::format("deletes {}, and the records that no other backup has",
+                                   count_of(count, "backup")),
+                       {TopicId{}}};
+}
+
 }  // namespace
 
 Result<PreviewedLoss> preview_topic_change(Task& task, client::Cluster& cluster,
@@ -271,9 +306,10 @@ Result<PreviewedLoss> preview_broker_change(Task& task, client::Cluster& cluster
   if (!relevant.empty() || changes.contains(std::string(kRetentionPausedConfig)))
     TRY(choose_current_broker(task, cluster, cluster.runtime().now() + kPreviewCatchUpMax));
   const bool resumes = !broker && TRY(resumes_retention(task, cluster, changes));
-  if (relevant.empty() && !resumes) return PreviewedLoss();
   Inquiry inquiry(cluster);
   RetentionPreview preview(inquiry, resumes);
+  if (!broker) preview.add_other(TRY(preview_backups(task, cluster, changes)));
+  if (relevant.empty() && !resumes) return preview.loss();
   RetentionChanges inherited;
   if (!relevant.empty()) inherited = TRY(inherited_after(task, inquiry, broker, relevant));
   for (const client::TopicView& topic : TRY(survey_topics(task, inquiry))) {

@@ -29,7 +29,8 @@ Result<PreviewedLoss> preview_topic_change(Task& task, client::Cluster& cluster,
                                            const std::string& topic,
                                            const RetentionChanges& changes);
 /// For a change of the configs of one broker, or of all. It covers the topics that inherit them.
-/// The end of a pause of retention covers all topics.
+/// The end of a pause of retention covers all topics, and a shorter retention of backups counts
+/// those.
 Result<PreviewedLoss> preview_broker_change(Task& task, client::Cluster& cluster,
                                             std::optional<BrokerId> broker,
                                             const RetentionChanges& changes);

@@ -12,6 +12,9 @@
 
 namespace taffrail::tier {
 
+/// A shard's uploader lists at most so many findings of each kind.
+inline constexpr size_t kFindingsOfShardMax = 20;
+
 /// A store accepts a signed request for 15 minutes, so a PUT or a DELETE may land that late.
 inline constexpr Duration kLateRequestMax = 20_min;
 

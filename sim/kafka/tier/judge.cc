@@ -30,7 +30,7 @@ void BucketJudge::see_table(const PartitionKey& key, const TierState& before) {
     ++history_.reached["tables borrowed"];
     const Branch& source = *topic.origin->branches.at({topic.original, key.partition});
     // A partial backup that ends with its uploads may lack a marker, whose outcome footers know.
-    const bool has_markers = topic.origin->manifest->backup.is_whole;
+    const bool has_markers = topic.origin->is_whole_in({topic.original, key.partition});
     for (const auto& [offset, item] : source.items) {
       if (offset >= now.table.borrowed_end) break;
       Item borrowed = has_markers ? source.as_written(offset) : item;
@@ -109,7 +109,7 @@ void BucketJudge::check_removal(const std::string& path, const tier::ObjectKey& 
     if (entry.line != object.line || is_purged(key, entry.line)) continue;
     // A site owes nothing to the backups of the other.
     if (key != object.partition && (!entry.is_borrowing || !entry.source.empty())) continue;
-    Offset from = backup.manifest->backup.is_whole ? entry.start : truth->revived;
+    Offset from = backup.is_whole_in(key) ? entry.start : truth->revived;
     // A borrower does not copy what it has deleted.
     if (key != object.partition) from = truth->owed_from();
     if (const Result<> same = compare(entry, *truth, from); !same)

@@ -38,6 +38,10 @@ struct Backup {
 
   bool counts() const { return manifest && !has_expired; }
   const TierPartition* find(const PartitionKey& key) const;
+  /// Whether it claims to be.
+  bool is_whole_in(const PartitionKey& key) const {
+    return find(key) == nullptr ? manifest->backup.is_whole : manifest->is_whole_in(*find(key));
+  }
 };
 
 class BucketJudge final : public HistoryReader {

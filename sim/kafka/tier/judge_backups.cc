@@ -92,7 +92,7 @@ void BucketJudge::check_expiry(const Backup& backup) {
 }
 
 void BucketJudge::find_branch(Backup& backup, const TierPartition& entry) {
-  const bool is_whole = backup.manifest->backup.is_whole;
+  const bool is_whole = backup.is_whole_in(entry.key);
   const Topic& topic = history_.topics[entry.key.topic];
   const std::deque<Branch>& branches = history_.branches(entry.key);
   std::string why;
@@ -183,11 +183,13 @@ bool BucketJudge::is_broken(const Backup& backup, const Place* place) {
 }
 
 void BucketJudge::check_commits(const Backup& backup, Instant asked) {
-  if (!backup.manifest || !backup.manifest->backup.is_whole) return;
+  if (!backup.manifest) return;
   for (size_t i = 0; i < history_.commits.size(); ++i) {
     const Commit& commit = history_.commits[i];
     if (commit.site != backup.site) continue;
     const Place* own = commit.place ? &*commit.place : nullptr;
+    if (!(own == nullptr ? backup.manifest->backup.is_whole : backup.is_whole_in(own->key)))
+      continue;
     // find_branch() has judged a partition whose objects cannot be read.
     if (own != nullptr && backup.find(own->key) != nullptr && !backup.branches.contains(own->key))
       continue;
@@ -198,6 +200,7 @@ void BucketJudge::check_commits(const Backup& backup, Instant asked) {
     for (const std::string& output : commit.outputs) {
       const Place* place = history_.place_of(output);
       may_differ |= is_broken(backup, place);
+      if (place != nullptr && !backup.is_whole_in(place->key)) continue;
       if (includes(backup, place) == !has_offset && (has_offset || commit.is_atomic))
         wrong =
             fmt::format("but {} its output \"{}\"", has_offset ? "lacks" : "has", place->beginning);

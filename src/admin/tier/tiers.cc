@@ -54,8 +54,11 @@ Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool ke
 
 Result<BackupRecord> choose_backup(Task& task, client::Cluster& cluster, RestoreRecord& what,
                                    std::optional<WallTime> at, Instant deadline) {
-  const TierRequest listing{
-      .action = TierRequest::Action::kBackups, .timeout_ms = 30'000, .restore = what};
+  // A broker of version 0.5 lists all backups even so.
+  const TierRequest listing{.action = TierRequest::Action::kBackups,
+                            .timeout_ms = 30'000,
+                            .cut = at ? std::max<int64_t>(at->ms, 1) : INT64_MAX,
+                            .restore = what};
   std::vector<BackupRecord> all = TRY(ask_tiers(task, cluster, listing, deadline)).backups;
   std::erase_if(all, [&](const BackupRecord& one) {
     return (!what.archive.empty() && one.archive != what.archive) ||

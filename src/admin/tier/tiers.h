@@ -18,8 +18,8 @@ Result<TierReply> ask_tiers(Task& task, client::Cluster& cluster, const TierRequ
 Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool keeps,
                                    Instant deadline);
 /// Sets the archive and the backup of `what`. Without a backup's id it takes that of the same
-/// unfinished restore, or else the newest whole one that is not after `at`. Errors: kNotFound;
-/// kInvalid if several clusters have written to the source.
+/// unfinished restore, or else the newest that is whole for its topics and not after `at`. Errors:
+/// kNotFound; kInvalid if several clusters have written to the source.
 Result<BackupRecord> choose_backup(Task& task, client::Cluster& cluster, RestoreRecord& what,
                                    std::optional<WallTime> at, Instant deadline);
 /// It is told what a restore waits for, and may move the deadline.

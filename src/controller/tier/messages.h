@@ -85,8 +85,9 @@ struct TierRequest {
   std::string name = {};  ///< A backup or a line.
   bool keeps = false;
   bool is_dry_run = false;
+  /// The number of a cut. Unless it is 0, kBackups chooses for `restore` up to this time.
   int64_t cut = 0;
-  RestoreRecord restore = {};        ///< kBackups uses only its source.
+  RestoreRecord restore = {};
   std::vector<TopicId> topics = {};  ///< Empty: all that are uploaded.
   std::vector<TierPartition> partitions = {};
 };

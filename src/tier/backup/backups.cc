@@ -18,47 +18,6 @@ const NoteKind kNoteClaim("tier.claim");
 constexpr size_t kWantedMax = 16;
 constexpr Duration kLineSearchWait = 5_s;
 
-/// A backup that cannot be read is partial, and has no time.
-Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> backups) {
-  const auto read = [&](Task& reader, BackupRecord& one) -> Result<> {
-    const Result<BackupRecord> head =
-        read_manifest_head(reader, *steward.bucket, one.archive, one.id, steward.soon());
-    if (!head && !is_unreadable_manifest(head.error())) return std::unexpected(head.error());
-    if (!head) one.trouble = head.error().detail();
-    one = head.value_or(one);
-    one.is_written = true;
-    return {};
-  };
-  TRY(steward.each(task, backups, read));
-  std::map<std::string, std::map<std::string, BackupRecord*>> archives;
-  for (BackupRecord& one : backups) archives[one.archive][one.id] = &one;
-  for (const auto& [archive, by_id] : archives)
-    TRY(steward.list_purged(task, archive, [&](const std::string& id) -> Result<> {
-      if (const auto found = by_id.find(id); found != by_id.end()) {
-        found->second->is_whole = false;
-        found->second->trouble = "a line was purged";
-      }
-      return {};
-    }));
-  return {};
-}
-
-Result<TierReply> list_source(Task& task, Steward& steward, const std::string& source) {
-  steward.bucket = TRY(steward.shard.buckets().open(task, source));
-  TierReply reply;
-  TRY(steward.list(task, "", /*by_folder=*/true, [&](s3::Page& page) -> Result<> {
-    for (const std::string& folder : page.folders) {
-      const std::string archive = folder.substr(0, folder.size() - 1);
-      for (const auto& [id, dated] : TRY(steward.list_ids(task, backups_folder(archive))))
-        reply.backups.push_back({id, archive});
-    }
-    return {};
-  }));
-  TRY(read_heads(task, steward, reply.backups));
-  std::ranges::stable_sort(reply.backups, {}, &BackupRecord::time);
-  return reply;
-}
-
 Result<> claim(Task& task, Steward& steward) {
   BrokerContext& broker = steward.shard.broker();
   const std::optional<ArchiveRecord> before = archive_of(steward.image());
@@ -75,7 +34,8 @@ Result<> claim(Task& task, Steward& steward) {
   for (const auto& [id, dated] : listed)
     if (!steward.image().archive_items().contains(item_key(id)))
       unknown.push_back({id, after.name});
-  TRY(read_heads(task, steward, unknown));
+  KnownHeads heads;
+  TRY(read_heads(task, steward, unknown, heads));
   Changes changes(1, {"archive", encode_tier(*before), encode_tier(after)});
   for (BackupRecord& one : unknown) {
     one.is_claimed = true;
@@ -119,8 +79,10 @@ class Backups final : public Part {
       TierReply reply = items();
       reply.findings.push_back({"no bucket", "", "backups need the setting tier.url"});
       return reply;
-    } else if (!request.restore.source.empty()) {
-      return list_source(task, steward, request.restore.source);
+    } else {
+      TierReply reply = request.restore.source.empty() ? items() : TierReply();
+      reply.backups = TRY(list_backups(task, steward, request, heads_));
+      return reply;
     }
     return items();
   }
@@ -412,6 +374,7 @@ class Backups final : public Part {
   Reign reign_;
   bool has_news_ = false;
   std::vector<std::pair<std::string, bool>> wanted_;  ///< By kCreate: names, and whether to keep.
+  KnownHeads heads_;
   CutFigures cuts_;
   RemovalFigures removal_;
   Decisions decisions_;

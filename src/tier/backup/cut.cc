@@ -10,9 +10,10 @@
 
 #include "api/mirrors.h"
 #include "base/internal_topics.h"
-#include "base/text/times.h"
+#include "base/text/numbers.h"
 #include "controller/configs/config_layers.h"
 #include "controller/configs/deletion_settings.h"
+#include "controller/configs/features.h"
 #include "runtime/limit.h"
 #include "security/identity.h"
 #include "tier/backup/steward.h"
@@ -66,14 +67,13 @@ class Cut {
         manifest_(describe_metadata(steward.shard.broker())) {
     manifest_.backup.time = steward.shard.broker().shard_clearances().agreed_time();
     // The cut may name an object that is replaced before the cut ends.
-    for (const TierFinding& one : steward.recorded_damage())
-      lacks(one.subject + ": one of its objects is damaged or missing");
+    lacks_objects(steward.recorded_damage());
   }
 
   /// Whether another attempt might do better.
   bool has_failed() const { return has_failed_; }
 
-  Result<> read_offsets(Task& task, int32_t hold_ms, CutFigures& figures) {
+  Result<> read_offsets(Task& task, int32_t hold_ms, bool is_last, CutFigures& figures) {
     std::vector<TopicId> all, coordinators, offsets, records, schemas;
     for (const auto& [id, size] : members_) {
       const TopicRecord& topic = *steward_.image().find_topic(id);
@@ -97,8 +97,8 @@ class Cut {
     for (auto& [key, entry] : entries_)
       if (entry.leader == kNoBroker) fail_on(entry, "it has no leader");
     const Instant held = steward_.runtime().now();
-    // Commits are not delayed for a cut that has failed already.
-    if (!has_failed_)
+    // Commits are not delayed for a cut that has failed already, unless it serves other topics.
+    if (!has_failed_ || (is_last && is_whole_elsewhere_))
       step(task, Action::kHold, coordinators, hold_ms, "its commits did not complete in time");
     for (const std::vector<TopicId>* topics : {&offsets, &records, &schemas})
       step(task, Action::kEnds, *topics, kStepMs, "its leader did not report its end");
@@ -135,7 +135,7 @@ class Cut {
       TierReply doubts;
       Reports reports = steward_.ask(task, request, &doubts);
       for (const TierFinding& one : doubts.findings)
-        if (one.name == "objects in doubt") lacks(one.subject + ": " + one.text);
+        if (one.name == "objects in doubt") lacks_at(one.subject, one.text);
       const bool is_late = runtime.now() >= give_up;
       std::erase_if(awaited, [&](const PartitionKey& key) {
         return settle(entries_.at(key), reports[key], is_late);
@@ -152,7 +152,12 @@ class Cut {
           (entry.is_borrowing && purged.contains({entry.source_folder, entry.line})))
         omit(entry, "its line was purged during the cut");
     if (!flaw_.empty()) TRY(repeat_previous(task));
-    if (const Result<> sound = steward_.check_undamaged(task); !sound) lacks(sound.error().message);
+    lacks_objects(steward_.find_damage(task));
+    for (const auto& [key, why] : flaws_)
+      if (const auto entry = entries_.find(key); entry == entries_.end())
+        is_whole_elsewhere_ = false;
+      else if (entry->second.trouble.empty())
+        entry->second.trouble = why;
     // A topic that is no longer uploaded may still have objects, and gain orphans.
     std::set<TopicId> others;
     for (const TierTopic& topic : manifest_.topics)
@@ -165,6 +170,10 @@ class Cut {
       manifest_.partitions.push_back(std::move(entry));
     }
     manifest_.backup.is_whole = flaw_.empty();
+    // An earlier release could not read that.
+    manifest_.is_whole_elsewhere =
+        !flaw_.empty() && is_whole_elsewhere_ &&
+        feature_level(steward_.image(), kFormatVersion) >= kDeliveryFormatLevel;
     manifest_.backup.trouble = flaw_.substr(0, 1000);
     return std::move(manifest_);
   }
@@ -173,13 +182,35 @@ class Cut {
   const TierTopic& outline(const TopicId& id) const {
     return *std::ranges::lower_bound(manifest_.topics, id, {}, &TierTopic::id);
   }
+  /// For a flaw that concerns every topic.
   void lacks(const std::string& why) {
     if (flaw_.empty()) flaw_ = why;
+    is_whole_elsewhere_ = false;
+  }
+  void lacks_in(const PartitionKey& key, const std::string& why) {
+    const TopicRecord* topic = steward_.image().find_topic(key.topic);
+    if (flaw_.empty()) flaw_ = fmt::format("{}: {}", steward_.place_of(key), why);
+    if (topic != nullptr && topic->name == kTransactionsTopic) is_whole_elsewhere_ = false;
+    flaws_.emplace(key, why);
+  }
+  /// `place` is the subject of a finding.
+  void lacks_at(std::string_view place, const std::string& why) {
+    const size_t dash = place.rfind('-');
+    const TopicRecord* topic = steward_.image().find_topic(place.substr(0, dash));
+    const std::optional<int32_t> partition = parse_number<int32_t>(place.substr(dash + 1));
+    if (topic == nullptr || !partition) return lacks(fmt::format("{}: {}", place, why));
+    lacks_in({topic->id, *partition}, why);
+  }
+  void lacks_objects(const std::vector<TierFinding>& damage) {
+    for (const TierFinding& one : damage)
+      lacks_at(one.subject, "one of its objects is damaged or missing");
+    // A shard may know more than it lists.
+    if (damage.size() >= kFindingsOfShardMax) is_whole_elsewhere_ = false;
   }
   void omit(TierPartition& entry, const std::string& why) {
     if (entry.is_repeated) return;
     entry = {.key = entry.key, .is_repeated = true, .trouble = why};
-    lacks(fmt::format("{}: {}", steward_.place_of(entry.key), why));
+    lacks_in(entry.key, why);
   }
   void fail_on(TierPartition& entry, const std::string& why) {
     has_failed_ = true;
@@ -250,7 +281,7 @@ class Cut {
     } else if (is_config_true(topic->configs, "remote.storage.enable") &&
                is_config_true(topic->configs, "remote.log.copy.disable") &&
                (has_objects || now.uploaded_bytes == 0)) {
-      lacks(steward_.place_of(entry.key) + ": remote.log.copy.disable has stopped its uploads");
+      lacks_in(entry.key, "remote.log.copy.disable has stopped its uploads");
       return accept(entry, now,
                     has_objects && fits ? std::max(now.newest.end, entry.start) : entry.start);
     } else if (reaches ||
@@ -277,9 +308,7 @@ class Cut {
     now.end = end;
     now.trouble.clear();
     entry = std::move(now);
-    if (entry.is_borrowing)
-      lacks(
-          fmt::format("{}: a restore is still copying its objects", steward_.place_of(entry.key)));
+    if (entry.is_borrowing) lacks_in(entry.key, "a restore is still copying its objects");
     return true;
   }
 
@@ -315,6 +344,8 @@ class Cut {
   std::set<TopicId> unrestored_;  ///< These were being restored when the cut began.
   Reports entries_;
   std::string flaw_;  ///< The first reason why the backup is partial.
+  std::map<PartitionKey, std::string> flaws_;
+  bool is_whole_elsewhere_ = true;
   bool has_failed_ = false;
 };
 
@@ -327,7 +358,7 @@ Result<Cut> cut_and_upload(Task& task, const Steward& steward, CutFigures& figur
     const bool is_last = attempt + 1 == kHoldsMs.size();
     TRY(steward.commit(task, {}));
     Cut cut(steward, ++figures.begun);
-    TRY(cut.read_offsets(task, kHoldsMs[attempt], figures));
+    TRY(cut.read_offsets(task, kHoldsMs[attempt], is_last, figures));
     TRY(cut.await_uploads(task, std::max(give_up, runtime.now() + least), is_last));
     if (is_last || !cut.has_failed()) return cut;
     TRY(runtime.sleep_for(task,
@@ -350,9 +381,7 @@ Result<Manifest> take_backup(Task& task, const Steward& steward, const std::stri
   // The newest backup is the last one in time, even if the clocks have been set back.
   for (const BackupRecord& earlier : backups_of(steward.image()))
     if (!earlier.is_expired) head.time.ms = std::max(head.time.ms, earlier.time.ms + 1);
-  std::string second = utc_text(head.time.ms / 1000, 0);
-  std::erase_if(second, [](char c) { return c == '-' || c == ':' || c == 'Z'; });
-  head.id = fmt::format("{}{:03}Z-{}", second, head.time.ms % 1000, name);
+  head.id = id_of_time(head.time) + name;
   head.archive = steward.archive.name;
   head.is_kept = keeps;
   const BackupRecord item = head;

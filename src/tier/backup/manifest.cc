@@ -7,17 +7,21 @@
 #include <set>
 
 #include "base/crc32c.h"
+#include "base/internal_topics.h"
 #include "base/printable.h"
 #include "base/random.h"
+#include "base/text/times.h"
 #include "controller/command_table.h"
 #include "controller/mirror/layouts.h"
 #include "controller/tier/layouts.h"
+#include "regex/regex.h"
 
 namespace taffrail::tier {
 namespace {
 
 constexpr uint32_t kManifestMagic = 0x5446424B;  // "TFBK".
 constexpr uint8_t kManifestFormat = 1;
+constexpr uint8_t kWholeElsewhereFormat = 2;  // It has the same fields.
 constexpr ByteCount kManifestHeadMax = 4_KiB;
 constexpr ByteCount kManifestPiece = 4_MiB;
 constexpr ByteCount kManifestMax = 128_MiB;
@@ -46,16 +50,16 @@ Result<ByteView> take_manifest_section(ByteView all, ByteReader& in) {
   return section;
 }
 
-Result<BackupRecord> take_manifest_head(ByteView all, ByteReader& in) {
+Result<Manifest> take_manifest_head(ByteView all, ByteReader& in) {
   if (in.u32() != kManifestMagic) return fail(Errc::kCorrupt, "the object is not a backup");
   ByteReader head(TRY(take_manifest_section(all, in)));
-  TRY(read_format(head, kManifestFormat, "backup"));
+  const uint8_t format = TRY(read_format(head, kManifestFormat, kWholeElsewhereFormat, "backup"));
   BackupRecord record;
   FieldReader walk(head);
   kBackupRecordFields(record, walk);
   if (!head.done() || record.time.ms < 0 || record.time.ms > kManifestTimeMaxMs)
     return fail(Errc::kCorrupt, "the head of the backup is malformed");
-  return record;
+  return Manifest{.backup = record, .is_whole_elsewhere = format == kWholeElsewhereFormat};
 }
 
 bool is_consistent_manifest(const Manifest& manifest) {
@@ -88,8 +92,7 @@ Result<Manifest> fetch_manifest(Task& task, s3::Bucket& bucket, const std::strin
     }
     if (!only_head) return decode_manifest(as_bytes(bytes));
     ByteReader in(as_bytes(bytes));
-    BackupRecord head = TRY(take_manifest_head(as_bytes(bytes), in));
-    return Manifest{std::move(head)};
+    return take_manifest_head(as_bytes(bytes), in);
   };
   Result<Manifest> read = fetch();
   if (!read && read.error().code == Errc::kCorrupt) read = fetch();
@@ -100,6 +103,40 @@ Result<Manifest> fetch_manifest(Task& task, s3::Bucket& bucket, const std::strin
 }
 
 }  // namespace
+
+Result<std::vector<const TierTopic*>> choose_topics(const Manifest& manifest,
+                                                    const std::string& pattern) {
+  const std::optional<Regex> regex = Regex::compile(pattern.empty() ? ".*" : pattern);
+  if (!regex) return fail(Errc::kInvalid, "the regular expression is invalid or too large");
+  const bool is_name = std::ranges::count(manifest.topics, pattern, &TierTopic::name) > 0;
+  std::vector<const TierTopic*> chosen;
+  for (const TierTopic& topic : manifest.topics)
+    if (!is_internal_topic(topic.name) &&
+        (is_name ? topic.name == pattern : regex->matches(topic.name)))
+      chosen.push_back(&topic);
+  return chosen;
+}
+
+// I-O3: the cut has kept each transaction together in all partitions that it has.
+bool is_whole_for(const Manifest& manifest, const std::string& pattern) {
+  if (manifest.backup.is_whole || pattern.empty()) return manifest.backup.is_whole;
+  const auto chosen = choose_topics(manifest, pattern);
+  if (!manifest.is_whole_elsewhere || !chosen || chosen->empty()) return false;
+  std::set<TopicId> needed;
+  for (const TierTopic* topic : *chosen) needed.insert(topic->id);
+  for (const TierTopic& topic : manifest.topics)
+    if (topic.name == kOffsetsTopic) needed.insert(topic.id);
+  return std::ranges::all_of(manifest.partitions, [&](const TierPartition& entry) {
+    return !needed.contains(entry.key.topic) || manifest.is_whole_in(entry);
+  });
+}
+
+std::string id_of_time(WallTime time) {
+  time.ms = std::clamp<int64_t>(time.ms, 0, kManifestTimeMaxMs);
+  std::string second = utc_text(time.ms / 1000, 0);
+  std::erase_if(second, [](char c) { return c == '-' || c == ':' || c == 'Z'; });
+  return fmt::format("{}{:03}Z-", second, time.ms % 1000);
+}
 
 std::string backups_folder(const std::string& archive) { return archive + "/backups/"; }
 
@@ -135,7 +172,7 @@ void leave_out_purged(Manifest& manifest, const std::vector<std::string>& purged
     if (!ids.contains(text_of_line_id(line_id(p.key, p.line)))) continue;
     p = {.key = p.key, .is_repeated = true};
     std::erase_if(manifest.queues, [&](const TierQueueStart& one) { return one.key == p.key; });
-    manifest.backup.is_whole = false;
+    manifest.is_whole_elsewhere |= std::exchange(manifest.backup.is_whole, false);
   }
 }
 
@@ -149,7 +186,7 @@ Slice encode_manifest(const Manifest& manifest) {
     section.clear();
   };
   out.u32(kManifestMagic);
-  section.u8(kManifestFormat);
+  section.u8(manifest.is_whole_elsewhere ? kWholeElsewhereFormat : kManifestFormat);
   kBackupRecordFields(manifest.backup, walk);
   end_section();
   kManifestFields(manifest, walk);
@@ -159,8 +196,7 @@ Slice encode_manifest(const Manifest& manifest) {
 
 Result<Manifest> decode_manifest(ByteView bytes) {
   ByteReader in(bytes);
-  Manifest manifest;
-  manifest.backup = TRY(take_manifest_head(bytes, in));
+  Manifest manifest = TRY(take_manifest_head(bytes, in));
   ByteReader body(TRY(take_manifest_section(bytes, in)));
   FieldReader walk(body);
   kManifestFields(manifest, walk);

@@ -21,7 +21,22 @@ struct Manifest {
   std::vector<SetGroupConfigs> groups = {};
   MirrorAccess access = {};
   MirrorFloors floors = {};  ///< The next producer id, and the floor of schema ids.
+  /// The backup is partial only in the partitions that are repeated, or have a `trouble`.
+  bool is_whole_elsewhere = false;
+
+  bool is_whole_in(const TierPartition& entry) const {
+    return backup.is_whole || (is_whole_elsewhere && !entry.is_repeated && entry.trouble.empty());
+  }
 };
+
+/// The users' topics that `pattern` names or matches; all for an empty one. Errors: kInvalid.
+Result<std::vector<const TierTopic*>> choose_topics(const Manifest& manifest,
+                                                    const std::string& pattern);
+/// Whether a restore of those topics gets what it would get from a whole backup. Without a pattern
+/// it also needs the users and rules.
+bool is_whole_for(const Manifest& manifest, const std::string& pattern);
+/// The beginning of the ids of that millisecond. Ids sort by time.
+std::string id_of_time(WallTime time);
 
 Slice encode_manifest(const Manifest& manifest);
 /// Errors: kCorrupt, kUnsupported.

@@ -150,15 +150,21 @@ std::vector<TierFinding> Steward::recorded_damage() const {
   return all;
 }
 
-Result<> Steward::check_undamaged(Task& task) const {
+std::vector<TierFinding> Steward::find_damage(Task& task) const {
   // No topic has the zero id, so the answers have only findings.
   TierReply reply =
       shard.ask_all(task, {.action = Action::kReport, .timeout_ms = 3000, .topics = {TopicId{}}});
   std::ranges::move(recorded_damage(), std::back_inserter(reply.findings));
-  for (const TierFinding& finding : reply.findings)
-    if (finding.name == "object damaged")
-      return fail(Errc::kCorrupt, finding.subject + ": one of its objects is damaged or missing");
-  return {};
+  std::erase_if(reply.findings,
+                [](const TierFinding& one) { return one.name != "object damaged"; });
+  return std::move(reply.findings);
+}
+
+Result<> Steward::check_undamaged(Task& task) const {
+  const std::vector<TierFinding> damage = find_damage(task);
+  if (damage.empty()) return {};
+  return fail(Errc::kCorrupt,
+              damage.front().subject + ": one of its objects is damaged or missing");
 }
 
 std::string Steward::place_of(const PartitionKey& key) const {

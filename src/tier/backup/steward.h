@@ -56,7 +56,9 @@ struct Steward {
                        const std::function<Result<>(const std::string&)>& visit) const;
   /// The recorded damage of existing partitions that is not mended.
   std::vector<TierFinding> recorded_damage() const;
-  /// Errors: kCorrupt if the metadata or a broker knows that a needed object is damaged or missing.
+  /// That, and the damage that brokers know.
+  std::vector<TierFinding> find_damage(Task& task) const;
+  /// Errors: kCorrupt if there is any.
   Result<> check_undamaged(Task& task) const;
   /// "orders-0", or with the id of a topic that is gone.
   std::string place_of(const PartitionKey& key) const;
@@ -91,6 +93,17 @@ struct Decisions {
   Mutex turn;  ///< It is held from the reading of manifests to the commit that rests on them.
   PurgedLines purged;  ///< Since the last backup began.
 };
+
+// catalog.cc
+/// The heads that a listing of a source has read. Its next attempt continues with them.
+using KnownHeads = std::map<std::string, BackupRecord>;
+/// A backup that cannot be read is partial, and has no time.
+Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> backups,
+                    KnownHeads& known);
+/// Answers kBackups, the oldest first. For a restore it lists only those between which that
+/// chooses.
+Result<std::vector<BackupRecord>> list_backups(Task& task, Steward& steward,
+                                               const TierRequest& request, KnownHeads& known);
 
 // cut_steps.cc
 /// kStarts, kHold, kEnds and kRelease, for the partitions that this shard leads.

@@ -4,13 +4,11 @@
 
 #include <algorithm>
 
-#include "base/internal_topics.h"
 #include "base/text/strings.h"
 #include "client/connection.h"
 #include "controller/image/rewinds.h"
 #include "mirror/rounds/round.h"
 #include "mirror/service.h"
-#include "regex/regex.h"
 #include "runtime/limit.h"
 #include "runtime/log.h"
 #include "security/identity.h"
@@ -114,18 +112,13 @@ Result<> Steps::store(Task& task, std::string_view step, std::vector<ArchiveComm
 }
 
 Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) {
-  const std::vector<TierTopic>& all = backup.manifest().topics;
-  const std::optional<Regex> pattern =
-      Regex::compile(record_.topics.empty() ? ".*" : record_.topics);
-  if (!pattern) return fail(Errc::kInvalid, "the regular expression is invalid or too large");
-  const bool is_name = std::ranges::count(all, record_.topics, &TierTopic::name) > 0;
+  const std::vector<const TierTopic*> chosen =
+      TRY(choose_topics(backup.manifest(), record_.topics));
   const bool has_bucket = !broker_.config().tier.url.empty();
   std::vector<MirrorTopic> topics;
   std::map<std::string, std::vector<std::string>> odd;
-  for (const TierTopic& topic : all) {
-    if (is_internal_topic(topic.name) ||
-        !(is_name ? topic.name == record_.topics : pattern->matches(topic.name)))
-      continue;
+  for (const TierTopic* each : chosen) {
+    const TierTopic& topic = *each;
     const int16_t replicas = replicas_by_default(image(), {}, topic.replicas);
     topics.push_back({record_.prefix + topic.name,
                       {},
@@ -152,10 +145,11 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
         odd["partitions that the backup has in an older state, or empty"].push_back(name);
     }
   }
-  if (!backup.manifest().backup.is_whole)
+  if (!is_whole_for(backup.manifest(), record_.topics)) {
     remark("the backup is partial, so records may be missing and transactions incomplete");
-  if (const std::string& why = backup.manifest().backup.trouble; !why.empty())
-    remark("the backup reports: " + why);
+    if (const std::string& why = backup.manifest().backup.trouble; !why.empty())
+      remark("the backup reports: " + why);
+  }
   if (!has_bucket) remark("this cluster has no bucket, so the topics are not backed up or tiered");
   for (const auto& [what, names] : odd) remark(what + ": " + joined_up_to(10, names));
   return topics;

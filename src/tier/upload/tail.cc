@@ -38,7 +38,7 @@ bool UploadJob::needs_tail(const Partition& partition) const {
 Result<> UploadJob::upload_tail(Task& task) {
   const Partition* partition = TRY(led());
   if (usable_tail(*partition) == nullptr) {
-    const TierState& own = *partition->tiering().applied();
+    const TierState own = *partition->tiering().applied();
     tail_ = Tail{context_.archive, own.generation, first_to_upload(*partition),
                  needs_generation(*partition) ? next_generation(*partition) : own};
   }

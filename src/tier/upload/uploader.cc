@@ -16,7 +16,6 @@ namespace {
 
 constexpr size_t kUploadWorkersMax = 16;
 constexpr size_t kIdleChecksOfRoundMax = 8;
-constexpr size_t kUploadFindingsMax = 20;
 
 std::string describe_damage(const Partition& partition, const UploadJob& job) {
   const auto table = partition.tiering().applied();
@@ -196,14 +195,14 @@ void Uploader::report(TierReply& reply) const {
     const std::string damage = describe_damage(*partition, *job);
     if (!job->is_behind() && damage.empty()) continue;
     const std::string name = fmt::format("{}-{}", partition->topic_name(), key.partition);
-    if (job->is_behind() && ++behind <= kUploadFindingsMax)
+    if (job->is_behind() && ++behind <= kFindingsOfShardMax)
       reply.findings.push_back(
           {"upload behind", name,
            fmt::format(
                "{}; until the upload, the records are in no backup and stay on the brokers' disks",
                job->trouble(*partition)),
            true});
-    if (!damage.empty() && ++damaged <= kUploadFindingsMax)
+    if (!damage.empty() && ++damaged <= kFindingsOfShardMax)
       reply.findings.push_back({"object damaged", name, damage, true});
   }
 }

@@ -12,15 +12,23 @@
 #include "mirror/rounds/access.h"
 #include "mirror/rounds/reader.h"
 #include "mirror/service.h"
+#include "runtime/at_once.h"
 #include "runtime/entropy.h"
 #include "tier/restore/steps.h"
 
 namespace taffrail::tier::restore {
+
+struct SavedGroups {
+  std::vector<std::vector<MirrorOffset>> offsets;  ///< For each partition that has any.
+  std::multimap<std::string, group::ShareQueues> queues;
+};
+
 namespace {
 
 using mirror::rounds::in_pieces;
 
 constexpr size_t kRestoredItemsMax = 1000;
+constexpr size_t kGroupTablesAtOnce = 16;
 
 /// Offsets that a transaction had only staged at the cut do not become final.
 Result<group::Table> replay_groups(Task& task, const BackupReader& backup,
@@ -34,18 +42,6 @@ Result<group::Table> replay_groups(Task& task, const BackupReader& backup,
     }
   }));
   return table;
-}
-
-Result<> visit_group_tables(Task& task, const BackupReader& backup,
-                            const std::function<Result<>(const group::Table&)>& visit) {
-  const Manifest& manifest = backup.manifest();
-  const auto offsets = std::ranges::find(manifest.topics, kOffsetsTopic, &TierTopic::name);
-  for (const TierPartition& of : manifest.partitions) {
-    if (offsets == manifest.topics.end() || of.key.topic != offsets->id) continue;
-    const group::Table table = TRY(replay_groups(task, backup, of));
-    TRY(visit(table));
-  }
-  return {};
 }
 
 /// Turns positions in the backup's topics into positions in their copies, and leaves out the rest.
@@ -103,6 +99,52 @@ Result<> Steps::add_access(Task& task, const MirrorAccess& access) {
   return add_users(task, access.users);
 }
 
+// The rules of this cluster are newer than those of its own backups.
+std::vector<security::Rule> Steps::missing_denials(const MirrorAccess& access,
+                                                   const std::vector<MirrorTopic>& topics) const {
+  if (record_.topics.empty()) return {};  // All rules are restored.
+  security::Rules saved;
+  if (!record_.source.empty())
+    for (const security::Rule& rule : access.rules) saved.add(rule);
+  const auto denials_on = [](const std::string& name) {
+    return security::RuleFilter{.type = security::ResourceType::kTopic,
+                                .pattern = security::PatternType::kMatch,
+                                .name = name,
+                                .permission = security::Permission::kDeny};
+  };
+  const security::Rules& own = image().rules();
+  std::set<security::Rule> missing;
+  for (const MirrorTopic& topic : topics)
+    for (const security::Rules* rules : {&own, &std::as_const(saved)})
+      for (security::Rule rule : rules->matching(denials_on(topic.mirror.source_topic))) {
+        if (own.contains(rule) && denials_on(topic.name).matches(rule)) continue;
+        rule.pattern = security::PatternType::kLiteral;
+        rule.name = topic.name;
+        if (!own.contains(rule)) missing.insert(std::move(rule));
+      }
+  return {missing.begin(), missing.end()};
+}
+
+void Steps::remark_on_rights(const MirrorAccess& access, const std::vector<MirrorTopic>& topics) {
+  const auto& settings = broker_.config().security;
+  if (settings.acls != security::AclMode::kEnforce && !access.rules.empty())
+    remark("the backup has access rules, but this cluster does not enforce rules");
+  if (settings.allow_without_rules && !record_.topics.empty() && !access.rules.empty())
+    remark("allow.everyone.if.no.acl.found opens each copy that no rule covers");
+  std::set<std::string> names;
+  for (const security::Rule& rule : missing_denials(access, topics)) names.insert(rule.name);
+  if (!names.empty())
+    remark("topics that get the denials of their originals: " +
+           joined_up_to(10, std::vector(names.begin(), names.end())));
+}
+
+Result<> Steps::add_denials(Task& task, const MirrorAccess& access,
+                            const std::vector<MirrorTopic>& topics) {
+  for (auto& piece : in_pieces(missing_denials(access, topics), kRestoredItemsMax))
+    TRY(submit(task, CreateRulesCommand{std::move(piece)}));
+  return {};
+}
+
 Result<> Steps::add_users(Task& task, const std::vector<SetCredential>& users) {
   if (users.empty()) return {};
   security::Users theirs;
@@ -155,20 +197,46 @@ Result<> Steps::add_group_configs(Task& task, const std::vector<SetGroupConfigs>
   return {};
 }
 
-Result<> Steps::add_offsets(Task& task, const BackupReader& backup,
+Result<> Steps::read_groups(Task& task, const BackupReader& backup,
                             const std::vector<MirrorTopic>& topics) {
+  if (groups_ != nullptr) return {};
   std::map<std::string, TopicId> old_ids;
   for (const TierTopic& topic : backup.manifest().topics) old_ids[topic.name] = topic.id;
-  return visit_group_tables(task, backup, [&](const group::Table& table) -> Result<> {
+  std::vector<const TierPartition*> tables;
+  for (const TierPartition& of : backup.manifest().partitions)
+    if (of.key.topic == old_ids[std::string(kOffsetsTopic)] && of.start < of.end)
+      tables.push_back(&of);
+  SavedGroups saved;
+  const auto read = [&](Task& reader, const TierPartition* of) -> Result<> {
+    const group::Table table = TRY(replay_groups(reader, backup, *of));
     std::vector<MirrorOffset> offsets;
     for (const auto& [name, stored] : table.groups())
       for (const auto& [at, value] : stored.offsets) {
         const TopicId id = value.topic_id.is_zero() ? old_ids[at.topic] : value.topic_id;
         offsets.push_back({name, false, {id, at.partition}, 0, value.offset, value.metadata});
       }
-    TRY(commit(task, positions_in_copies(backup, topics, std::move(offsets))));
+    saved.offsets.push_back(positions_in_copies(backup, topics, std::move(offsets)));
+    for (const auto& [name, state] : table.shares())
+      saved.queues.emplace(name, group::ShareQueues(state.queues));
     return {};
-  });
+  };
+  TRY(for_each_at_once(task, broker_.runtime(), "tier/groups", std::span(tables),
+                       kGroupTablesAtOnce, read, BegunWork::kIsCancelled));
+  groups_ = std::make_shared<const SavedGroups>(std::move(saved));
+  return {};
+}
+
+Result<> Steps::add_offsets(Task& task, const BackupReader& backup,
+                            const std::vector<MirrorTopic>& topics) {
+  TRY(read_groups(task, backup, topics));
+  std::set<TopicId> ids;
+  for (const MirrorTopic& topic : topics) ids.insert(topic.id);
+  for (std::vector<MirrorOffset> offsets : groups_->offsets) {
+    // A topic may have been deleted since an earlier attempt.
+    std::erase_if(offsets, [&](const MirrorOffset& one) { return !ids.contains(one.key.topic); });
+    TRY(commit(task, std::move(offsets)));
+  }
+  return {};
 }
 
 Result<> Steps::add_queues(Task& task, const BackupReader& backup,
@@ -178,20 +246,16 @@ Result<> Steps::add_queues(Task& task, const BackupReader& backup,
     starts[{queue.group, queue.key}] = queue.start;
   // I-O3: a queue in a new partition, or in an awaited topic, may still have been opening at the
   // cut. It owes all the records there, whatever share.auto.offset.reset says.
-  TRY(visit_group_tables(task, backup, [&](const group::Table& table) -> Result<> {
-    for (const auto& [name, state] : table.shares()) {
-      const group::ShareQueues queues(state.queues);
-      for (const MirrorTopic& topic : topics) {
-        const TopicId& id = topic.mirror.source_id;
-        const bool is_awaited = queues.awaits({id, topic.mirror.source_topic, topic.partitions});
-        if (!is_awaited && !queues.topics().contains(id)) continue;
-        for (PartitionKey key{id, 0}; key.partition < topic.partitions; ++key.partition)
-          if (is_awaited || queues.reads(key))
-            starts.try_emplace({name, key}, backup.entry(key).start);
-      }
+  TRY(read_groups(task, backup, topics));
+  for (const auto& [name, queues] : groups_->queues)
+    for (const MirrorTopic& topic : topics) {
+      const TopicId& id = topic.mirror.source_id;
+      const bool is_awaited = queues.awaits({id, topic.mirror.source_topic, topic.partitions});
+      if (!is_awaited && !queues.topics().contains(id)) continue;
+      for (PartitionKey key{id, 0}; key.partition < topic.partitions; ++key.partition)
+        if (is_awaited || queues.reads(key))
+          starts.try_emplace({name, key}, backup.entry(key).start);
     }
-    return {};
-  }));
   // `queue take` reads every topic in which its queue has a position, and would get each job twice.
   std::vector<MirrorOffset> wanted;
   std::vector<MirrorOffset> doubled;

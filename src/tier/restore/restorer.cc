@@ -64,6 +64,7 @@ class Restorer final : public Part {
  private:
   struct Work {
     std::shared_ptr<const BackupReader> backup;
+    std::shared_ptr<const SavedGroups> groups;
     std::string waits_for;
     std::string leading_trouble;
     std::string filling_trouble;
@@ -103,7 +104,8 @@ class Restorer final : public Part {
     what.purged =
         TRY(read_purged(task, *bucket, what.archive, what.backup, runtime().now() + kStepTime));
     const auto backup = TRY(BackupReader::open(task, shard_, what));
-    Steps steps(shard_, *term, what);
+    Work unused;
+    Steps steps(shard_, *term, what, unused.groups);
     TierReply reply = TRY(steps.preview(task, *backup));
     if (!is_dry_run) TRY(steps.begin(task));
     return reply;
@@ -154,7 +156,7 @@ class Restorer final : public Part {
   Result<> lead(Task& task, const RestoreRecord& record, Work& work) {
     const std::optional<Term> term = mirror::rounds::leading_term(broker_);
     if (!term) return {};
-    Steps steps(shard_, *term, record);
+    Steps steps(shard_, *term, record, work.groups);
     if (!TRY(steps.review(task))) return {};
     const auto backup = TRY(backup_of(task, record, work));
     work.waits_for = TRY(steps.advance(task, *backup));

@@ -7,6 +7,7 @@
 #include "base/text/strings.h"
 #include "client/connection.h"
 #include "controller/image/rewinds.h"
+#include "controller/tier/configs.h"
 #include "mirror/rounds/round.h"
 #include "mirror/service.h"
 #include "runtime/limit.h"
@@ -36,6 +37,17 @@ ConfigMap configs_of_restored(const TierTopic& topic, bool has_bucket) {
   if (topic.is_uploaded && TopicConfig::from(configs).deleted)
     configs[std::string(kRetentionPausedConfig)] = "true";
   return configs;
+}
+
+// Two values may conflict only once an inherited one is set on the topic, or only in this cluster.
+// Returns the changes, none of which deletes more.
+ConfigMap fit_configs(const ClusterImage& image, ConfigMap& configs) {
+  ConfigMap changes = with_fitting_local_retention(image, configs, {});
+  if (const TopicConfig own = TopicConfig::from(configs);
+      own.min_compaction_lag_ms > own.max_compaction_lag_ms)
+    changes["max.compaction.lag.ms"] = std::to_string(own.min_compaction_lag_ms);
+  for (const auto& [name, value] : changes) configs[name] = value;
+  return changes;
 }
 
 std::vector<std::vector<MirrorTopic>> in_creatable_pieces(const std::vector<MirrorTopic>& topics) {
@@ -71,8 +83,10 @@ std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std:
   return topics;
 }
 
-Steps::Steps(Shard& shard, Term term, const RestoreRecord& record)
-    : shard_(shard),
+Steps::Steps(Shard& shard, Term term, const RestoreRecord& record,
+             std::shared_ptr<const SavedGroups>& groups)
+    : groups_(groups),
+      shard_(shard),
       broker_(shard.broker()),
       term_(term),
       record_(record),
@@ -126,6 +140,9 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
                       {.source_cluster = key_, .source_topic = topic.name, .source_id = topic.id},
                       configs_of_restored(topic, has_bucket),
                       replicas});
+    for (const auto& [name, value] : fit_configs(image(), topics.back().configs))
+      odd[fmt::format("topics that get {}={}, to fit their other configs", name, value)].push_back(
+          topic.name);
     if (replicas < topic.replicas) odd["topics that get fewer replicas"].push_back(topic.name);
     if (has_bucket && TopicConfig::from(topic.configs).is_copy_disabled)
       odd["topics that upload again, without remote.log.copy.disable"].push_back(topic.name);
@@ -150,6 +167,7 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
     if (const std::string& why = backup.manifest().backup.trouble; !why.empty())
       remark("the backup reports: " + why);
   }
+  remark_on_rights(backup.manifest().access, topics);
   if (!has_bucket) remark("this cluster has no bucket, so the topics are not backed up or tiered");
   for (const auto& [what, names] : odd) remark(what + ": " + joined_up_to(10, names));
   return topics;
@@ -198,6 +216,7 @@ Result<> Steps::create_topics(Task& task, const BackupReader& backup) {
     TRY(store(task, "added users and rules"));
   }
   const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
+  TRY(add_denials(task, backup.manifest().access, topics));
   for (std::vector<MirrorTopic>& piece : in_creatable_pieces(topics)) {
     MirrorChange change{.kind = MirrorChange::Kind::kCreate};
     // One jump is enough.

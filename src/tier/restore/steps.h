@@ -15,10 +15,15 @@ namespace taffrail::tier::restore {
 /// The topics that the restore has created, and that still exist.
 std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id);
 
+/// What a backup's __consumer_offsets says about the topics of one restore.
+struct SavedGroups;
+
 /// One attempt. The arguments outlive it. Errors: kInvalid or kExists if the cluster refuses.
 class Steps {
  public:
-  Steps(Shard& shard, Term term, const RestoreRecord& record);
+  /// `groups` is null at first, and keeps what an attempt has read for the later ones.
+  Steps(Shard& shard, Term term, const RestoreRecord& record,
+        std::shared_ptr<const SavedGroups>& groups);
 
   /// Checks that the restore can begin, and lists its topics. Errors: also kNotFound.
   Result<TierReply> preview(Task& task, const BackupReader& backup);
@@ -44,6 +49,14 @@ class Steps {
 
   // clients.cc
   Result<> add_access(Task& task, const MirrorAccess& access);
+  /// The rules that would deny on the copies what is denied on their originals, and do not exist.
+  std::vector<security::Rule> missing_denials(const MirrorAccess& access,
+                                              const std::vector<MirrorTopic>& topics) const;
+  void remark_on_rights(const MirrorAccess& access, const std::vector<MirrorTopic>& topics);
+  Result<> add_denials(Task& task, const MirrorAccess& access,
+                       const std::vector<MirrorTopic>& topics);
+  Result<> read_groups(Task& task, const BackupReader& backup,
+                       const std::vector<MirrorTopic>& topics);
   Result<> add_users(Task& task, const std::vector<SetCredential>& users);
   Result<> add_group_configs(Task& task, const std::vector<SetGroupConfigs>& groups);
   Result<> add_offsets(Task& task, const BackupReader& backup,
@@ -54,6 +67,7 @@ class Steps {
   /// A refusal becomes a remark. Errors: kUnavailable.
   Result<> commit(Task& task, std::vector<MirrorOffset> offsets);
 
+  std::shared_ptr<const SavedGroups>& groups_;
   Shard& shard_;
   BrokerContext& broker_;
   const Term term_;

@@ -109,6 +109,8 @@ constexpr TierRequests::Action kTierActions[] = {
     {TierAction::kRelease, "release", Sender::kBroker, RunsOn::kEveryShard, nullptr, take_cut_step},
     {TierAction::kUpload, "upload", Sender::kBroker, RunsOn::kEveryShard, nullptr,
      pass_to<&Shard::uploader>},
+    {TierAction::kVerifyBackup, "verify backup", Sender::kAlter, RunsOn::kMetadataLeader, nullptr,
+     pass_to<&Shard::restorer>},
 };
 
 }  // namespace

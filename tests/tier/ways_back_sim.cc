@@ -137,6 +137,58 @@ TEST_F(WaysBack, ATopicIsWholeAlthoughAnotherHasStoppedItsUploads) {
   });
 }
 
+// Every third of 30 transactions is aborted. Each has two records and a marker.
+TEST_F(WaysBack, EachLostObjectCostsExactlyTheRecordsThatTheVerificationNames) {
+  const auto value_at = [](int64_t offset) { return fmt::format("{:<900}", offset); };
+  TopicId id;
+  on([&](const Bench& b) {
+    id = b.create("t", {{"remote.storage.enable", "true"}});
+    client::TransactionalProducer producer(b.at, {"teller"});
+    ASSERT_TRUE(producer.init(b.task, b.in()));
+    for (int64_t n = 0; n < 30; ++n) {
+      ASSERT_TRUE(producer.begin());
+      for (const int64_t offset : {3 * n, 3 * n + 1})
+        ASSERT_TRUE(producer.send(b.task, "t", 0, {"k", value_at(offset)}).value().wait(b.task));
+      ASSERT_TRUE(n % 3 == 2 ? producer.abort(b.task, b.in()) : producer.commit(b.task, b.in()));
+    }
+    producer.close(b.task);
+    ASSERT_TRUE(client::GroupAdmin(b.at).set_offsets(b.task, "g", {{{"t", 0}, Offset(7)}}, b.in()));
+    b.back_up();
+  });
+  Values keys = objects_of(id);
+  ASSERT_GT(keys.size(), 10U);
+  const ClusterImage& image = cluster.newest_controller()->image();
+  keys.push_back(objects_of(image.find_topic(std::string_view("__consumer_offsets"))->id).at(0));
+  world.kill(cluster.broker(0));
+  on(add_second(tiny_objects(1)), [&](const Bench& b) {
+    RestoreRecord what{.source = "prod", .topics = "t"};
+    ASSERT_TRUE(admin::choose_backup(b.task, b.at, what, {}, b.in()));
+    EXPECT_EQ(admin::verify_backup(b.task, b.at, what, b.in()).value().findings.size(), 0U);
+    for (size_t i = 0; i < keys.size(); ++i) {
+      SCOPED_TRACE(i);
+      auto lost = store.objects.extract(keys[i]);
+      const TierRow row = tier::parse_object(as_bytes(lost.mapped().bytes)).value().rows.back();
+      const bool is_of_records = i + 1 < keys.size();
+      what.prefix = fmt::format("c{}.", i);
+      const TierReply verified = admin::verify_backup(b.task, b.at, what, b.in()).value();
+      ASSERT_FALSE(verified.findings.empty());
+      EXPECT_THAT(verified.findings[0].subject, HasSubstr(is_of_records ? "t-0" : "__consumer"));
+      EXPECT_THAT(verified.findings[0].text,
+                  HasSubstr(fmt::format("offsets {} to {}", row.base.value, row.end.value - 1)));
+      b.restore(verified.restores.at(0));
+      Values owed;
+      for (int64_t at = 0; at < 90; ++at)
+        if (at % 3 != 2 && at / 3 % 3 != 2 &&
+            !(is_of_records && row.base.value <= at && at < row.end.value))
+          owed.push_back(value_at(at));
+      EXPECT_TRUE(b.read(what.prefix + "t") == owed);
+      const auto offsets = client::GroupAdmin(b.at).committed(b.task, "g", b.in()).value();
+      EXPECT_EQ(offsets.contains({what.prefix + "t", 0}), is_of_records);
+      store.objects.insert(std::move(lost));
+    }
+  });
+}
+
 TEST_F(WaysBack, ADeletionThatOvertakesAnUploadLeadsToANewCut) {
   on([&](const Bench& b) {
     b.create("t");

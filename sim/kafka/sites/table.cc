@@ -87,7 +87,8 @@ constexpr Row kProcedures[] = {
     {kT, "damage", call<&BackingUp::damage>, kBackups, kObjects, kChore, 4, "012", 1'200, true},
     {kT, "misdirect", call<&BackingUp::misdirect>, kBackups, kObjects, kChore, 2, "012", 1'200,
      true},
-    {kT, "lose_object", call<&BackingUp::lose_object>, kBackups, kKept | kObjects, kNone, 0},
+    {kT, "lose_object", call<&BackingUp::lose_object>, kBackups, kKept | kObjects, kChore, 4,
+     "0112"},
 };
 
 std::span<const std::string_view> words_of(FaultKind kind) {

@@ -60,6 +60,8 @@ class BackingUp : public Procedure {
   Result<> carry_out(Site site, const RestoreRecord& what);
   /// Restores the topic of one partition at the primary, and returns the copy.
   Result<PartitionKey> restore_one(const Backup& backup, const PartitionKey& key);
+  /// The same with a verification first, which may miss only the records of the object at `path`.
+  Result<> restore_rest(const Backup& backup, const PartitionKey& key, const std::string& path);
   /// Keeps and restores the last backup that lists the line, as `line kept` advises.
   Result<> restore_lost(const PartitionKey& key, uint64_t line);
   /// Returns the copy, if a kept backup lists the line.
@@ -73,6 +75,7 @@ class BackingUp : public Procedure {
   Result<> check_rest(const Backup& backup);
 
   // mishaps.cc
+  Result<> await_sound_objects(const std::string& topic);
   /// Deletes the partition's topic, restores it, and backs the copy up.
   Result<PartitionKey> replace_by_copy(const PartitionKey& key);
   Result<> recover_log(const PartitionKey& key, uint64_t line);

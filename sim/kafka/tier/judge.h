@@ -55,6 +55,8 @@ class BucketJudge final : public HistoryReader {
   void see_put(const std::string& path, const std::string& bytes);
   void see_delete(const std::string& path);
   bool holds(const std::string& path) const { return objects_.contains(path); }
+  /// The row of an object of records that it holds.
+  TierRow row_at(const std::string& path) const { return objects_.at(path).footer->rows.back(); }
   /// Checks that the records which a replica has dropped are in the store.
   void check_cold(const PartitionKey& key, std::string_view oracle, std::string_view when);
   /// The objects that hold the partition's records.
@@ -73,7 +75,8 @@ class BucketJudge final : public HistoryReader {
   void check_commits(const Backup& backup, Instant asked = {});
   /// The offset of kGroup in that topic; kNoOffset if the backup has none.
   Offset offset_in(const Backup& backup, const TopicId& input);
-  void check_restored(const PartitionKey& key);
+  /// The operator was told that the offsets `missing` are lost.
+  void check_restored(const PartitionKey& key, const std::set<Offset>& missing = {});
 
   std::map<std::string, Backup> backups;
   std::array<ArchiveRecord, 2> archives;

@@ -220,12 +220,18 @@ Offset BucketJudge::offset_in(const Backup& backup, const TopicId& input) {
   return last == nullptr ? kNoOffset : last->offset;
 }
 
-void BucketJudge::check_restored(const PartitionKey& key) {
+void BucketJudge::check_restored(const PartitionKey& key, const std::set<Offset>& missing) {
   const Topic& topic = history_.topics[key.topic];
   const TierPartition* entry = topic.origin->find({topic.original, key.partition});
   if (entry == nullptr || entry->start >= entry->end) return;
   const Branch& copy = history_.log(key);
-  const Branch truth = topic.origin->branches.at(entry->key)->as_of(entry->end);
+  Branch truth = topic.origin->branches.at(entry->key)->as_of(entry->end);
+  // Before a gap, a copy need not have markers and aborted records.
+  std::erase_if(truth.items, [&](const auto& one) {
+    const auto& [at, item] = one;
+    return missing.contains(at) || (missing.upper_bound(at) != missing.end() &&
+                                    copy.find(at) == nullptr && !item.is_visible());
+  });
   Result<> same = compare(entry->key, copy.items, truth, entry->start, entry->end);
   // Another operator may have trimmed the copy already, which History has judged.
   if (copy.start < entry->start || copy.state.fork != entry->end)

@@ -106,6 +106,10 @@ Result<> BackingUp::damage() {
   }
   TRY(inspect());
   if (judge_.holds(path)) objects[path] = intact;
+  return await_sound_objects(topic);
+}
+
+Result<> BackingUp::await_sound_objects(const std::string& topic) {
   return insist("verify", [&]() -> Result<> {
     const TierReply again =
         TRY(admin::verify_objects(c_.task, c_.at(at_), topic, c_.in(timeout())));
@@ -207,23 +211,33 @@ Result<> BackingUp::recover_log(const PartitionKey& key, uint64_t line) {
   return recover();
 }
 
-// The store loses an object of the offsets for good. The records of kOrders have to come back.
+// Amount 0 loses an object of the offsets, 1 loses one of kOrders, and 2 damages a byte of that.
+// The rest of kOrders has to come back. Later backups would name the object, so it returns
+// afterwards.
 Result<> BackingUp::lose_object() {
   const PartitionKey orders{TRY(use(at_, kOrders))->id, 0};
   Backup* backup = nullptr;
   TRY(insist("keep a backup", [&]() -> Result<> {
+    (void)tend();
     backup = TRY(back_up(/*keeps=*/true));
-    return {};
+    backup->is_lent = true;
+    return require(!backup->is_unwanted);
   }));
-  const Topic* offsets = history_.find(at_, kOffsetsTopic);
-  if (offsets == nullptr) return {};
-  for (const std::string& path : judge_.paths_of({offsets->id, 0}))
-    if (sites_.store().objects.erase(path) > 0) {
-      note_fault(sites_.world, sites_.store().machine(), step_, "loses the object " + path);
-      break;
-    }
-  judge_.check_restored(TRY(restore_one(*backup, orders)));
-  return {};
+  const Topic* topic = history_.find(at_, step_.amount == 0 ? kOffsetsTopic : kOrders);
+  if (topic == nullptr || backup->find(orders) == nullptr) return {};
+  auto& objects = sites_.store().objects;
+  std::vector<std::string> paths = judge_.paths_of({topic->id, 0});
+  std::erase_if(paths, [&](const std::string& path) { return !objects.contains(path); });
+  if (paths.empty()) return {};
+  const std::string path = paths[c_.draws.draw(paths.size(), "which object")];
+  const ObjectStore::Object intact = objects.at(path);
+  objects[path].bytes[c_.draws.draw(intact.bytes.size(), "which byte")] ^= 1;
+  if (step_.amount != 2) objects.erase(path);
+  note_fault(sites_.world, sites_.store().machine(), step_, "loses the object " + path);
+  const Result<> restored = restore_rest(*backup, orders, path);
+  if (judge_.holds(path)) objects[path] = intact;
+  TRY(restored);
+  return await_sound_objects(topic->name);
 }
 
 }  // namespace taffrail::sim::sites

@@ -1,4 +1,7 @@
 // The procedures that restore a backup, and what they check.
+#include <cinttypes>
+#include <cstdio>
+
 #include "admin/epoch_end.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/config_admin.h"
@@ -66,6 +69,44 @@ Result<PartitionKey> BackingUp::restore_one(const Backup& backup, const Partitio
                            .prefix = fmt::format("old{}.", number)};
   TRY(carry_out(at_, what));
   return PartitionKey{history_.find(at_, what.prefix + what.topics)->id, 0};
+}
+
+Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
+                                 const std::string& path) {
+  const int32_t number = ++desk_.names;
+  RestoreRecord what{.id = fmt::format("{:016x}", number),
+                     .archive = backup.record.archive,
+                     .backup = backup.record.id,
+                     .topics = history_.topics[key.topic].name,
+                     .prefix = fmt::format("rest{}.", number)};
+  const TierPartition& entry = *backup.find(key);
+  const TierRow lost = judge_.row_at(path);
+  const bool is_own = path.contains(tier::folder_of("", key));
+  std::set<Offset> missing;
+  TRY(insist("verify a backup", [&]() -> Result<> {
+    const TierReply verified =
+        TRY(admin::verify_backup(c_.task, c_.at(at_), what, c_.in(timeout())));
+    missing.clear();
+    for (const TierFinding& one : verified.findings) {
+      int64_t first = 0;
+      int64_t last = -1;
+      if (one.subject == what.topics + "-0")
+        (void)std::sscanf(one.text.c_str(), "offsets %" SCNd64 " to %" SCNd64, &first, &last);
+      for (Offset at(first); at.value <= last; ++at) missing.insert(at);
+    }
+    // Bytes may be garbled on their way, too.
+    for (const Offset at : missing)
+      TRY(require(is_own && at >= std::min(lost.base, entry.last_stable) &&
+                      (at < lost.end || lost.end > entry.last_stable),
+                  fmt::format("it misses offset {} needlessly", at.value)));
+    what.purged = verified.restores.front().purged;
+    return {};
+  }));
+  TRY(carry_out(at_, what));
+  if (!missing.empty()) ++history_.reached["restores without lost records"];
+  if (const Topic* copy = history_.find(at_, what.prefix + what.topics))
+    judge_.check_restored({copy->id, 0}, missing);
+  return {};
 }
 
 Result<> BackingUp::restore_lost(const PartitionKey& key, uint64_t line) {

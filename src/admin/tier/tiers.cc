@@ -119,6 +119,37 @@ Result<TierReply> restore_backup(Task& task, client::Cluster& cluster, RestoreRe
   }
 }
 
+Result<TierReply> verify_backup(Task& task, client::Cluster& cluster, const RestoreRecord& what,
+                                Instant deadline, const RestoreWatch& watch) {
+  constexpr size_t kPartitionsOfRequestMax = 1000;
+  TierRequest request{
+      .action = TierRequest::Action::kVerifyBackup, .timeout_ms = 30'000, .restore = what};
+  const auto ask = [&]() -> Result<TierReply> {
+    TierReply reply = TRY(ask_tiers(task, cluster, request, deadline));
+    if (reply.restores.size() != 1) return client::mismatched_response("DescribeCluster");
+    return reply;
+  };
+  TierReply all = TRY(ask());
+  RestoreRecord skipping = what;
+  skipping.remarks = all.restores.front().remarks;
+  for (auto next = all.partitions.begin();;) {
+    while (next != all.partitions.end() && request.partitions.size() < kPartitionsOfRequestMax)
+      request.partitions.push_back(*next++);
+    if (request.partitions.empty()) break;
+    const size_t left =
+        request.partitions.size() + static_cast<size_t>(all.partitions.end() - next);
+    if (watch) watch({.text = "reading " + count_of(left, "more partition")}, deadline);
+    TierReply some = TRY(ask());
+    std::ranges::move(some.findings, std::back_inserter(all.findings));
+    std::ranges::move(some.restores.front().purged, std::back_inserter(skipping.purged));
+    request.partitions = std::move(some.partitions);
+    std::erase_if(request.partitions,
+                  [](const TierPartition& one) { return one.start >= one.end; });
+  }
+  all.restores = {std::move(skipping)};
+  return all;
+}
+
 Result<TierReply> verify_objects(Task& task, client::Cluster& cluster, const std::string& topic,
                                  Instant deadline) {
   const auto soon = [&] { return std::min(deadline, cluster.runtime().now() + 120_s); };

@@ -29,6 +29,11 @@ using RestoreWatch = std::function<void(const TierFinding&, Instant& deadline)>;
 Result<TierReply> restore_backup(Task& task, client::Cluster& cluster, RestoreRecord what,
                                  std::optional<WallTime> at, Instant deadline,
                                  const RestoreWatch& watch = nullptr);
+/// Reads all that a restore of `what` would need, after choose_backup(). The reply has the topics,
+/// the partitions with records, and the findings. Its one restore is `what` with remarks, and
+/// restore_backup() of that skips what is missing. `watch` hears of the progress.
+Result<TierReply> verify_backup(Task& task, client::Cluster& cluster, const RestoreRecord& what,
+                                Instant deadline, const RestoreWatch& watch = nullptr);
 /// Reads every object that the topic needs. The findings name the bad ones.
 Result<TierReply> verify_objects(Task& task, client::Cluster& cluster, const std::string& topic,
                                  Instant deadline);

@@ -1,5 +1,5 @@
 // taffrail tier check | status | verify | claim | purge, and
-// taffrail backup create | ls | keep | rm | restore.
+// taffrail backup create | ls | keep | rm | verify | restore.
 #include "cli/commands.h"
 
 #include <fmt/core.h>
@@ -21,10 +21,14 @@ namespace {
 
 using BucketAction = TierRequest::Action;
 
+/// They have to fit into one request.
+constexpr size_t kSkippedRangesMax = 2000;
+
 struct BackupRestore {
   RestoreRecord what = {};
   std::string at = {};
   bool is_dry_run = false;
+  bool skips_missing = false;
   bool is_confirmed = false;
 };
 
@@ -201,9 +205,8 @@ Result<ExitCode> backup_create(Task& task, Session& session, const bool& keeps) 
   });
 }
 
-// A restore may take hours, so --timeout limits only a silence or a stall.
-Result<TierReply> run_bucket_restore(Task& task, Session& session, client::Cluster& cluster,
-                                     const BackupRestore& o) {
+Result<RestoreRecord> choose_for_restore(Task& task, Session& session, client::Cluster& cluster,
+                                         const BackupRestore& o) {
   std::optional<WallTime> at;
   if (!o.at.empty()) {
     const Result<Place> place =
@@ -218,6 +221,51 @@ Result<TierReply> run_bucket_restore(Task& task, Session& session, client::Clust
   if (!chosen.trouble.empty()) TRY(session.out.note(task, printable(chosen.trouble)));
   if (o.what.source.empty() && o.what.backup.empty())
     TRY(warn_of_lost_partitions(task, session, cluster));
+  return what;
+}
+
+Result<TierReply> run_verification(Task& task, Session& session, client::Cluster& cluster,
+                                   const RestoreRecord& what) {
+  const auto watch = [&, is_first = true](const TierFinding& state, Instant& deadline) mutable {
+    deadline = session.deadline() + 60_s;
+    if (!std::exchange(is_first, false)) (void)session.out.note(task, state.text);
+  };
+  return admin::verify_backup(task, cluster, what, session.deadline(), watch);
+}
+
+Result<ExitCode> backup_verify(Task& task, Session& session, const BackupRestore& o) {
+  return with_bucket(task, session, [&](client::Cluster& cluster) -> Result<ExitCode> {
+    const RestoreRecord what = TRY(choose_for_restore(task, session, cluster, o));
+    TierReply reply = TRY(run_verification(task, session, cluster, what));
+    std::map<TopicId, int64_t> offsets;
+    for (const TierPartition& one : reply.partitions) offsets[one.key.topic] += one.end - one.start;
+    std::ranges::sort(reply.topics, {}, &TierTopic::name);
+    Table table{{"TOPIC", "PARTITIONS", "OFFSETS"}, {}};
+    for (const TierTopic& topic : reply.topics)
+      table.rows.push_back({topic.name, int64_t{topic.partitions},
+                            topic.is_uploaded ? Value(offsets[topic.id]) : Value()});
+    TRY(session.out.rows(task, table, "the backup has no topics"));
+    TRY(print_restore_remarks(task, session.out, reply.restores.front()));
+    const ExitCode code = TRY(print_tier_findings(task, session.out, reply));
+    if (!reply.restores.front().purged.empty())
+      TRY(session.out.note(task, "note: `backup restore --skip-missing` restores the rest"));
+    return code;
+  });
+}
+
+// A restore may take hours, so --timeout limits only a silence or a stall.
+Result<TierReply> run_bucket_restore(Task& task, Session& session, client::Cluster& cluster,
+                                     const BackupRestore& o) {
+  RestoreRecord what = TRY(choose_for_restore(task, session, cluster, o));
+  if (o.skips_missing) {
+    const TierReply verified = TRY(run_verification(task, session, cluster, what));
+    TRY(print_tier_findings(task, session.out, verified));
+    what.purged = verified.restores.front().purged;
+    if (what.purged.size() > kSkippedRangesMax)
+      return fail(Errc::kInvalid, fmt::format("more than {} ranges of offsets are missing; restore "
+                                              "fewer topics at a time",
+                                              kSkippedRangesMax));
+  }
   if (o.is_dry_run) {
     what.id = "preview";
     return admin::ask_tiers(task, cluster,
@@ -230,12 +278,13 @@ Result<TierReply> run_bucket_restore(Task& task, Session& session, client::Clust
     session.out.suggest(
         state.text.empty()
             ? ""
-            : "the restore goes on; see `taffrail tier status`, or delete its topics to cancel it");
+            : "the restore goes on; see `taffrail tier status`, or delete its topics to cancel it. "
+              "A new one with --skip-missing leaves lost objects out");
     if (state.text.empty() || session.runtime.now() < quiet_until) return;
     quiet_until = session.runtime.now() + 5_s;
     (void)session.out.note(task, printable(state.text));
   };
-  return admin::restore_backup(task, cluster, what, at, session.deadline(), watch);
+  return admin::restore_backup(task, cluster, what, std::nullopt, session.deadline(), watch);
 }
 
 Result<ExitCode> backup_restore(Task& task, Session& session, const BackupRestore& o) {
@@ -259,7 +308,10 @@ Result<ExitCode> backup_restore(Task& task, Session& session, const BackupRestor
                      : "note: check each topic's retention, and then resume it with `taffrail "
                        "topic alter TOPIC --default taffrail.retention.paused`. Keep the backup "
                        "while `taffrail tier status` shows a topic as borrowing"));
-    return ExitCode::kOk;
+    const bool has_skipped = std::ranges::any_of(done->restores, [](const RestoreRecord& one) {
+      return std::ranges::any_of(one.purged, names_gap);
+    });
+    return has_skipped ? ExitCode::kUnhealthy : ExitCode::kOk;
   });
 }
 
@@ -268,10 +320,9 @@ void declare_backup_source(Subcommand c, std::string& source) {
       .not_empty("leave --from out for this cluster's backups");
 }
 
-void declare_backup_restore(Subcommand c) {
-  BackupRestore& o = c.runs(&backup_restore);
+void declare_backup_choice(Subcommand c, BackupRestore& o) {
   declare_backup_source(c, o.what.source);
-  c.option("--id", o.what.backup, "The backup (default: the newest whole one)")
+  c.option("--id", o.what.backup, "The backup (default: the newest that is whole for the topics)")
       .not_empty("--id needs a backup");
   c.option("--at", o.at, "Take the last whole backup up to this time: -2h, or 2026-12-18T10:30")
       .not_empty("--at needs a time")
@@ -279,9 +330,15 @@ void declare_backup_restore(Subcommand c) {
   c.option("--topics", o.what.topics,
            "Only the topics that match this regular expression, and no users or rules")
       .not_empty("leave --topics out to restore everything");
+}
+
+void declare_backup_restore(Subcommand c) {
+  BackupRestore& o = c.runs(&backup_restore);
+  declare_backup_choice(c, o);
   c.option("--prefix", o.what.prefix, "Put this text before the names of the topics")
       .needs("--topics");
   c.flag("--dry-run", o.is_dry_run, "List the topics that would be restored");
+  c.flag("--skip-missing", o.skips_missing, "Verify the backup first, and leave out what it lacks");
   c.flag("--yes", o.is_confirmed, "Confirm the restore");
   c.after_parsing([&o](Parsed&) -> Result<> {
     if (o.is_confirmed || o.is_dry_run) return {};
@@ -314,10 +371,12 @@ void add_live_backups(Subcommand backup, const std::function<Result<>(Parsed&)>&
   rm.option("ID", sends_tier_request(rm, BucketAction::kRemove).name, "The backup").required();
   rm.confirms("Confirm the removal",
               [] { return "this permanently deletes the records that only this backup has"; });
+  const Subcommand verify = backup.add("verify", "Read and check all that a restore would need");
+  declare_backup_choice(verify, verify.runs(&backup_verify));
   const Subcommand restore =
       backup.add("restore", "Restore topics, or a whole cluster, from a bucket");
   declare_backup_restore(restore);
-  for (const Subcommand& c : {create, ls, keep, rm, restore}) c.after_parsing(chosen);
+  for (const Subcommand& c : {create, ls, keep, rm, verify, restore}) c.after_parsing(chosen);
 }
 
 void add_tier(Subcommand root) {

@@ -55,11 +55,16 @@ struct RestoreRecord {
   std::string failure = {};  ///< Why it has ended without a promotion.
   WallTime changed_at = {};
   std::vector<std::string> remarks = {};  ///< What was not restored as the backup has it.
-  /// The ids of the lines that were purged when it began. A later mark must not split its readers.
+  /// What it leaves out: the gaps that the operator has accepted (tier/restore/backup_reader.h),
+  /// and the ids of the lines that were purged when it began. A later mark must not split its
+  /// readers.
   std::vector<std::string> purged = {};
 
   bool has_ended() const { return is_promoted || !failure.empty(); }
 };
+
+/// For an element of RestoreRecord::purged.
+inline bool names_gap(const std::string& text) { return text.starts_with('/'); }
 
 std::optional<ArchiveRecord> archive_of(const ClusterImage& image);
 inline constexpr std::string_view kRestoreItemPrefix = "restore/";

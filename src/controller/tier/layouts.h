@@ -96,7 +96,8 @@ inline constexpr auto kTierFindingFields = [](auto& self, auto& walk) {
 };
 
 inline constexpr auto kTierRequestFields = [](auto& self, auto& walk) {
-  walk.one_of("action", self.action, TierRequest::Action::kLines, TierRequest::Action::kUpload);
+  walk.one_of("action", self.action, TierRequest::Action::kLines,
+              TierRequest::Action::kVerifyBackup);
   walk("timeout_ms", self.timeout_ms);
   walk("name", self.name);
   walk("keeps", self.keeps);

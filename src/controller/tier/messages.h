@@ -79,6 +79,9 @@ struct TierRequest {
     kEnds,
     kRelease,
     kUpload,
+    /// Without partitions, it checks all but the records of `restore`'s backup. With some, it reads
+    /// each from its `start`, as kVerify does.
+    kVerifyBackup,
   };
   Action action = {};
   int32_t timeout_ms = 10'000;

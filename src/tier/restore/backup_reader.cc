@@ -5,9 +5,13 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "mirror/fill/partition_filler.h"
 #include "record/builder.h"
+#include "record/control.h"
 #include "runtime/limit.h"
+#include "tier/cold/damage.h"
 
 namespace taffrail::tier::restore {
 namespace {
@@ -16,6 +20,8 @@ const NoteKind kNoteRestoreBorrow("tier.restore_borrow");
 
 constexpr size_t kReadBlocksMax = 4;
 constexpr size_t kKeptFootersMax = 8;
+/// Bytes may have been damaged on their way.
+constexpr int kReadsOfDamage = 3;
 
 Slice empty_batch_before(Offset end, int64_t timestamp_ms) {
   BatchBuilder empty({.max_timestamp_ms = timestamp_ms,
@@ -49,6 +55,25 @@ Result<Offset> visit_block(const Block& block, const Slice& bytes, Offset from, 
   return end;
 }
 
+// A gap may have swallowed a marker, and a later one would then decide the transaction. So the
+// transactions before a gap get the outcomes that their footer knows.
+Result<Slice> without_transactions(const Slice& batches, const Footer& footer) {
+  ByteWriter out;
+  for (BatchWalk walk(batches.view()); const std::optional<BatchView> batch = TRY(walk.next());) {
+    const auto aborts_it = [&](const AbortedRange& range) {
+      return range.producer == batch->producer_id() && range.first < batch->next_offset() &&
+             batch->base_offset() <= range.marker;
+    };
+    if (!batch->is_transactional())
+      out.bytes(batch->bytes());
+    else if (batch->is_control() || std::ranges::any_of(footer.aborted.all(), aborts_it))
+      out.bytes(empty_batch_before(batch->next_offset(), batch->max_timestamp()).view());
+    else
+      out.bytes(without_transaction(*batch).view());
+  }
+  return Slice(out.view());
+}
+
 /// Another turn may pass a fault that becomes kBusy.
 template <class T>
 Result<T> unless_fault(Faulty<T> done) {
@@ -65,6 +90,83 @@ Result<T> unless_fault(Faulty<T> done) {
 }
 
 }  // namespace
+
+/// Finds the objects of one partition, for one reader.
+class BackupReader::Finder {
+ public:
+  /// Without a footer, no object holds the offsets up to `next`.
+  struct Found {
+    std::shared_ptr<const Footer> footer;
+    Offset next = {};
+    Error why = {};
+  };
+
+  Finder(Task& task, const BackupReader& backup, const TierPartition& of, bool may_search)
+      : task_(task), backup_(backup), of_(of), may_search_(may_search) {}
+
+  Result<Found> find(Offset at) {
+    const Result<TierRow> row = row_of(at);
+    if (!row && may_search_ && means_damage(row.error())) {
+      table_loss = row.error();
+      return search(at);
+    }
+    if (!row) return std::unexpected(row.error());
+    const auto footer = footers_(row->object);
+    if (footer) return Found{*footer};
+    if (!means_damage(footer.error())) return std::unexpected(footer.error());
+    return Found{nullptr, row->end, footer.error()};
+  }
+
+  std::optional<Error> table_loss;
+
+ private:
+  Result<TierRow> row_of(Offset at) {
+    if (!newest_) newest_ = footers_(of_.newest);
+    return find_row(TRY(*newest_)->rows, at, footers_);
+  }
+
+  // The footer of a tail does not know the outcomes of its transactions.
+  Result<Found> search(Offset at) {
+    if (!listed_) TRY(list());
+    for (auto id = std::ranges::upper_bound(*listed_, at, {}, &ObjectId::end); id != listed_->end();
+         ++id) {
+      const auto footer = footers_(*id);
+      if (!footer && means_damage(footer.error())) continue;
+      const Offset base = TRY(footer)->rows.back().base;
+      return base <= at ? Found{*footer} : Found{nullptr, base, *table_loss};
+    }
+    return Found{nullptr, of_.end, *table_loss};
+  }
+
+  Result<> list() {
+    const auto bucket = TRY(backup_.shard_.buckets().open(task_, backup_.source_));
+    std::string prefix = folder_of(backup_.archive_, of_.key) + name_of(of_.line, of_.newest);
+    prefix.resize(prefix.find('-', prefix.rfind('/')));
+    std::vector<ObjectId> ids;
+    s3::Page page;
+    do {
+      const Instant deadline = backup_.shard_.broker().runtime().now() + kStepTime;
+      page = TRY(bucket->list(task_, prefix, /*by_folder=*/false, page.next, deadline));
+      for (const s3::Listed& one : page.objects)
+        if (const auto key = parse_key(one.key); key && !is_tail(key->id)) ids.push_back(key->id);
+    } while (!page.next.empty());
+    std::ranges::stable_sort(ids, {}, &ObjectId::end);
+    listed_ = std::move(ids);
+    return {};
+  }
+
+  Task& task_;
+  const BackupReader& backup_;
+  const TierPartition& of_;
+  const bool may_search_;  ///< Objects may be found by their names if the table is lost.
+  const FooterSource footers_ = backup_.footers(task_, of_);
+  std::optional<Result<std::shared_ptr<const Footer>>> newest_;
+  std::optional<std::vector<ObjectId>> listed_;
+};
+
+std::string text_of_gap(const PartitionKey& key, const Gap& gap) {
+  return fmt::format("{}{}-{}", folder_of("", key), gap.from.value, gap.end.value);
+}
 
 Result<std::shared_ptr<const BackupReader>> BackupReader::open(Task& task, Shard& shard,
                                                                const RestoreRecord& what) {
@@ -83,6 +185,22 @@ BackupReader::BackupReader(Shard& shard, const RestoreRecord& what, Manifest man
   for (size_t i = 0; i < manifest_.partitions.size(); ++i)
     if (const PartitionKey& key = manifest_.partitions[i].key; uploaded.contains(key.topic))
       entries_[key] = i;
+  for (const std::string& text : what.purged) {
+    if (!names_gap(text)) continue;
+    const size_t offsets = text.rfind('/') + 1;
+    const auto ends = split_at(std::string_view(text).substr(offsets), "-");
+    gaps_.emplace(text.substr(0, offsets),
+                  Gap{Offset(parse_number<int64_t>(ends.front()).value_or(0)),
+                      Offset(parse_number<int64_t>(ends.back()).value_or(0))});
+  }
+}
+
+std::vector<Gap> BackupReader::gaps(const PartitionKey& key) const {
+  std::vector<Gap> all;
+  if (gaps_.empty()) return all;
+  for (auto [next, end] = gaps_.equal_range(folder_of("", key)); next != end; ++next)
+    all.push_back(next->second);
+  return all;
 }
 
 const TierPartition& BackupReader::entry(const PartitionKey& key) const {
@@ -106,55 +224,114 @@ FooterSource BackupReader::footers(Task& task, const TierPartition& of) const {
   return [&, this, kept = std::vector<Shared>()](const ObjectId& id) mutable -> Result<Shared> {
     for (const Shared& footer : kept)
       if (footer->id == id) return footer;
-    const Instant deadline = shard_.broker().runtime().now() + kStepTime;
-    Footer found = TRY(fetch<Footer>(task, of, [&](s3::Bucket& bucket, const std::string& folder) {
-      return read_footer(task, bucket, folder, of.line, id, deadline);
-    }));
+    const auto get = [&](s3::Bucket& bucket, const std::string& folder) {
+      return read_footer(task, bucket, folder, of.line, id,
+                         shard_.broker().runtime().now() + kStepTime);
+    };
+    Result<Footer> read = fetch<Footer>(task, of, get);
+    for (int reads = 1; reads < kReadsOfDamage && !read && read.error().code == Errc::kCorrupt;
+         ++reads)
+      read = fetch<Footer>(task, of, get);
+    Footer found = TRY(std::move(read));
     if (kept.size() == kKeptFootersMax) kept.clear();
     return kept.emplace_back(std::make_shared<const Footer>(std::move(found)));
   };
+}
+
+Result<Offset> BackupReader::read_blocks(Task& task, const TierPartition& of, const Footer& footer,
+                                         Offset from, Offset end, size_t most,
+                                         const Visit& visit) const {
+  const std::string name = name_of(of.line, footer.id);
+  const std::string key = folder_of(archive_, of.key) + name;
+  std::vector<Block> blocks;
+  for (const Block& block : footer.blocks)
+    if (block.end > from && block.base < end && blocks.size() < most) blocks.push_back(block);
+  if (blocks.empty())
+    return fail(Errc::kCorrupt, fmt::format("{} lacks offset {}", key, from.value));
+  const ByteCount first = blocks.front().position;
+  const ByteCount size = blocks.back().position + blocks.back().size_bytes - first;
+  const std::shared_ptr<void> memory = TRY(shard_.reserve(task, size));
+  const s3::Part got =
+      TRY(fetch<s3::Part>(task, of, [&](s3::Bucket& bucket, const std::string& folder) {
+        return bucket.get(task, folder + name, first, size,
+                          shard_.broker().runtime().now() + kStepTime);
+      }));
+  if (got.bytes.size() != size) return fail(Errc::kCorrupt, key + " is too short");
+  for (const Block& block : blocks) {
+    const Slice bytes = got.bytes.sub(block.position - first, block.size_bytes);
+    const Result<Offset> next = visit_block(block, bytes, from, end, visit);
+    if (!next) return fail(next.error(), key);
+    from = *next;
+  }
+  return from;
 }
 
 Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
                             const Visit& visit) const {
   if (from >= of.end) return {};
   if (of.start >= of.end) return visit(empty_batch_before(of.end, 0));
-  const FooterSource footer_of = footers(task, of);
-  const auto newest = TRY(footer_of(of.newest));
+  const std::vector<Gap> skipped = gaps(of.key);
+  Finder finder(task, *this, of, /*may_search=*/!skipped.empty());
   for (Offset at = std::max(from, of.start); at < of.end;) {
-    const TierRow row = TRY(find_row(newest->rows, at, footer_of));
-    const auto footer = TRY(footer_of(row.object));
-    const std::string key = folder_of(archive_, of.key) + name_of(of.line, row.object);
-    std::vector<Block> blocks;
-    for (const Block& block : footer->blocks)
-      if (block.end > at && block.base < of.end && blocks.size() < kReadBlocksMax)
-        blocks.push_back(block);
-    if (blocks.empty())
-      return fail(Errc::kCorrupt, fmt::format("{} lacks offset {}", key, at.value));
-    const ByteCount first = blocks.front().position;
-    const ByteCount size = blocks.back().position + blocks.back().size_bytes - first;
-    const std::shared_ptr<void> memory = TRY(shard_.reserve(task, size));
-    const s3::Part got =
-        TRY(fetch<s3::Part>(task, of, [&](s3::Bucket& bucket, const std::string& folder) {
-          return bucket.get(task, folder + name_of(of.line, row.object), first, size,
-                            shard_.broker().runtime().now() + kStepTime);
-        }));
-    if (got.bytes.size() != size) return fail(Errc::kCorrupt, key + " is too short");
-    for (const Block& block : blocks) {
-      const Slice bytes = got.bytes.sub(block.position - first, block.size_bytes);
-      const Result<Offset> next = visit_block(block, bytes, at, of.end, visit);
-      if (!next) return fail(next.error(), key);
-      at = *next;
+    Offset gap_end = at;
+    Offset next_gap = of.end;
+    for (const Gap& gap : skipped)
+      if (gap.from <= at)
+        gap_end = std::max(gap_end, std::min(gap.end, of.end));
+      else if (gap.from < gap.end)
+        next_gap = std::min(next_gap, gap.from);
+    if (gap_end > at) {
+      TRY(visit(empty_batch_before(at = gap_end, manifest_.backup.time.ms)));
+      continue;
     }
+    const Finder::Found found = TRY(finder.find(at));
+    if (found.footer == nullptr) return std::unexpected(found.why);
+    const Visit resolving = [&](const Slice& batches) -> Result<> {
+      return visit(TRY(without_transactions(batches, *found.footer)));
+    };
+    at = TRY(read_blocks(task, of, *found.footer, at, next_gap, kReadBlocksMax,
+                         next_gap < of.end ? resolving : visit));
   }
   return {};
+}
+
+Result<Offset> BackupReader::verify(Task& task, const TierPartition& of, Offset from, Instant until,
+                                    std::vector<Gap>& found) const {
+  const Visit ignore = [](const Slice&) { return Result<>(); };
+  Finder finder(task, *this, of, /*may_search=*/true);
+  Offset at = std::max(from, of.start);
+  while (at < of.end && shard_.broker().runtime().now() < until) {
+    Finder::Found object = TRY(finder.find(at));
+    if (const auto footer = object.footer) {
+      Result<Offset> next = read_blocks(task, of, *footer, at, of.end, kReadBlocksMax, ignore);
+      for (int reads = 0; reads < kReadsOfDamage && !next && means_damage(next.error()); ++reads)
+        next = read_blocks(task, of, *footer, at, of.end, 1, ignore);
+      if (next || !means_damage(next.error())) {
+        at = TRY(next);
+        continue;
+      }
+      const auto block = std::ranges::upper_bound(footer->blocks, at, {}, &Block::end);
+      object = {nullptr, block == footer->blocks.end() ? of.end : block->end, next.error()};
+    }
+    Gap gap{at, std::min(object.next, of.end), object.why.detail()};
+    // No footer tells which transactions were open at the cut, so those from there on need all
+    // their markers.
+    if (gap.end > of.last_stable) gap = {std::min(at, of.last_stable), of.end, gap.why};
+    at = gap.end;
+    if (!found.empty() && found.back().end >= gap.from)
+      found.back() = {std::min(found.back().from, gap.from), gap.end, found.back().why};
+    else
+      found.push_back(std::move(gap));
+  }
+  if (finder.table_loss) found.push_back({of.start, of.start, finder.table_loss->detail()});
+  return at;
 }
 
 // A later object would show a transaction as committed that the promotion has to abort (I-O3).
 Result<TierState> BackupReader::borrowable(Task& task, const TierPartition& of) const {
   Offset end = std::min(of.last_stable, of.end);
-  // A table can borrow from only one folder.
-  if (end <= of.start || of.is_borrowing) return TierState{};
+  // A table can borrow from only one folder, and has no gaps.
+  if (end <= of.start || of.is_borrowing || !gaps(of.key).empty()) return TierState{};
   const FooterSource footer_of = footers(task, of);
   const auto newest = TRY(footer_of(of.newest));
   if (end < of.newest.end) end = TRY(find_row(newest->rows, end, footer_of)).base;

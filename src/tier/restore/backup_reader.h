@@ -15,6 +15,16 @@ namespace taffrail::tier::restore {
 /// The time for one request to the bucket, the metadata or a partition.
 inline constexpr Duration kStepTime = 20_s;
 
+/// Offsets of a partition that no sound object holds. An empty range says that the table of the
+/// partition's objects is lost.
+struct Gap {
+  Offset from;
+  Offset end;
+  std::string why = {};
+};
+/// "/TOPIC_ID/PARTITION/FROM-END", as it stands in RestoreRecord::purged.
+std::string text_of_gap(const PartitionKey& key, const Gap& gap);
+
 /// Errors of all functions: kCorrupt, kUnsupported, and those of the bucket.
 class BackupReader {
  public:
@@ -30,13 +40,25 @@ class BackupReader {
   const TierPartition& entry(const PartitionKey& key) const;
   bool has(const PartitionKey& key) const { return entries_.contains(key); }
 
-  /// Visits the batches from the one that holds `from` up to the cut. A gap between them is one
-  /// that compaction has left, and the last one ends at the cut.
+  /// Those that the restore was told to skip.
+  std::vector<Gap> gaps(const PartitionKey& key) const;
+
+  /// Visits the batches from the one that holds `from` up to the cut, except those in gaps(). Any
+  /// other gap between them is one that compaction has left, and the last one ends at the cut.
   Result<> read(Task& task, const TierPartition& of, Offset from, const Visit& visit) const;
+  /// Reads as read() does, but adds what it lacks to `found`. It begins no request after `until`,
+  /// and returns where to go on.
+  Result<Offset> verify(Task& task, const TierPartition& of, Offset from, Instant until,
+                        std::vector<Gap>& found) const;
   /// The objects in which every transaction had ended at the cut; without rows if there are none.
   Result<TierState> borrowable(Task& task, const TierPartition& of) const;
 
  private:
+  class Finder;
+
+  /// Visits up to `most` blocks of one object, from `from` on and below `end`. Returns their end.
+  Result<Offset> read_blocks(Task& task, const TierPartition& of, const Footer& footer, Offset from,
+                             Offset end, size_t most, const Visit& visit) const;
   /// Calls `get` with the bucket and the folder that have an object of the partition.
   template <class T>
   Result<T> fetch(Task& task, const TierPartition& of,
@@ -48,6 +70,7 @@ class BackupReader {
   const std::string archive_;
   const Manifest manifest_;
   std::map<PartitionKey, size_t> entries_;
+  std::multimap<std::string, Gap> gaps_;  ///< By the text before their offsets.
   const TierPartition none_ = {};
 };
 

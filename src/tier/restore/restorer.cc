@@ -16,6 +16,12 @@ constexpr const char* kRestoreStalled = "restore stalled";
 constexpr size_t kRestoreWorkers = 4;
 constexpr size_t kRestoresMax = 1000;
 
+std::set<std::string> gaps_in(const RestoreRecord& record) {
+  std::set<std::string> gaps(record.purged.begin(), record.purged.end());
+  std::erase_if(gaps, std::not_fn(names_gap));
+  return gaps;
+}
+
 class Restorer final : public Part {
  public:
   explicit Restorer(Shard& shard) : shard_(shard), broker_(shard.broker()) {}
@@ -37,6 +43,8 @@ class Restorer final : public Part {
 
   Result<TierReply> serve(Task& task, const TierRequest& request, Instant deadline) override {
     const RestoreRecord& given = request.restore;
+    if (request.action == TierRequest::Action::kVerifyBackup)
+      return verify(task, request, deadline);
     if (request.is_dry_run || !find(given)) {
       // A repetition would otherwise find the names taken by its first attempt.
       const Mutex::Lock alone = TRY(shard_.restore_gate().lock(task, deadline));
@@ -47,7 +55,12 @@ class Restorer final : public Part {
         return begun;
       }
     }
-    return describe(task, *find(given));
+    const RestoreRecord found = *find(given);
+    if (found.id != given.id && gaps_in(found) != gaps_in(given) && !gaps_in(given).empty())
+      return fail(Errc::kInvalid,
+                  "the same restore is running, and waits for the missing objects; delete its "
+                  "topics to cancel it");
+    return describe(task, found);
   }
 
   void report(TierReply& reply) const override {
@@ -83,6 +96,30 @@ class Restorer final : public Part {
     return std::nullopt;
   }
 
+  /// Also sets the lines that are purged.
+  Result<std::shared_ptr<const BackupReader>> open_anew(Task& task, RestoreRecord& what) {
+    const auto bucket = TRY(shard_.buckets().open(task, what.source));
+    for (std::string& line :
+         TRY(read_purged(task, *bucket, what.archive, what.backup, runtime().now() + kStepTime)))
+      what.purged.push_back(std::move(line));
+    return BackupReader::open(task, shard_, what);
+  }
+
+  Result<TierReply> verify(Task& task, const TierRequest& request, Instant deadline) {
+    const RestoreRecord& given = request.restore;
+    if (bad_topic_name(given.archive) || bad_topic_name(given.backup))
+      return fail(Errc::kInvalid, "the id of the backup is invalid");
+    const std::optional<Term> term = mirror::rounds::leading_term(broker_);
+    if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
+    RestoreRecord what{"verification", given.source, given.archive, given.backup, given.topics};
+    const auto backup = TRY(open_anew(task, what));
+    if (Work unused; request.partitions.empty())
+      return Steps(shard_, *term, what, unused.groups).rehearse(task, *backup);
+    const Instant now = runtime().now();
+    return verify_partitions(task, runtime(), *backup, request.partitions,
+                             now + (deadline - now) / 3);
+  }
+
   Result<TierReply> begin(Task& task, const RestoreRecord& given, bool is_dry_run) {
     // A client that has seen its restore must not begin it again.
     if (given.changed_at != WallTime{})
@@ -100,10 +137,8 @@ class Restorer final : public Part {
                        given.backup, given.topics, given.prefix};
     const std::optional<Term> term = mirror::rounds::leading_term(broker_);
     if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
-    const auto bucket = TRY(shard_.buckets().open(task, what.source));
-    what.purged =
-        TRY(read_purged(task, *bucket, what.archive, what.backup, runtime().now() + kStepTime));
-    const auto backup = TRY(BackupReader::open(task, shard_, what));
+    std::ranges::copy(gaps_in(given), std::back_inserter(what.purged));
+    const auto backup = TRY(open_anew(task, what));
     Work unused;
     Steps steps(shard_, *term, what, unused.groups);
     TierReply reply = TRY(steps.preview(task, *backup));

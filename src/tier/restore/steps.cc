@@ -156,6 +156,8 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
         odd[fmt::format("partitions that may need the earlier cluster's bucket as the source {}",
                         escaped(entry.source))]
             .push_back(name);
+      if (!backup.gaps(entry.key).empty())
+        odd["partitions that are restored without their missing objects"].push_back(name);
       if (entry.is_borrowing)
         odd["partitions that were borrowing, and are copied to the brokers' disks"].push_back(name);
       if (!backup.has({topic.id, p}) || entry.is_repeated)
@@ -173,24 +175,32 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
   return topics;
 }
 
+std::unexpected<Error> Steps::lacks_topic() const {
+  return fail(Errc::kNotFound,
+              fmt::format("backup {} has no such topic; for a deleted topic, choose an earlier "
+                          "backup with --at or --id",
+                          record_.backup));
+}
+
+Result<> Steps::try_creation(Task& task, const std::vector<MirrorTopic>& topics) {
+  CreateTopicsCommand trial{{}, /*validate_only=*/true};
+  for (const MirrorTopic& topic : topics) {
+    trial.topics.push_back({topic.name, topic.partitions, topic.replicas, {}, topic.configs});
+    // As for a mirror, the limits of teams do not apply to the pause.
+    trial.topics.back().configs.erase(std::string(kRetentionPausedConfig));
+  }
+  return submit(task, trial);
+}
+
 Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
   const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
-  if (topics.empty() && !record_.topics.empty())
-    return fail(Errc::kNotFound,
-                fmt::format("backup {} has no such topic; for a deleted topic, choose an earlier "
-                            "backup with --at or --id",
-                            record_.backup));
+  if (topics.empty() && !record_.topics.empty()) return lacks_topic();
   TierReply reply{.backups = {backup.manifest().backup}, .restores = {record_}};
-  for (const std::vector<MirrorTopic>& piece : in_creatable_pieces(topics)) {
-    CreateTopicsCommand trial{{}, /*validate_only=*/true};
-    for (const MirrorTopic& topic : piece) {
-      trial.topics.push_back({topic.name, topic.partitions, topic.replicas, {}, topic.configs});
-      // As for a mirror, the limits of teams do not apply to the pause.
-      trial.topics.back().configs.erase(std::string(kRetentionPausedConfig));
-      const bool has_records = backup.has({topic.mirror.source_id, 0});
-      reply.topics.push_back({topic.name, {}, topic.partitions, topic.replicas, has_records});
-    }
-    TRY(submit(task, trial));
+  for (const std::vector<MirrorTopic>& piece : in_creatable_pieces(topics))
+    TRY(try_creation(task, piece));
+  for (const MirrorTopic& topic : topics) {
+    const bool has_records = backup.has({topic.mirror.source_id, 0});
+    reply.topics.push_back({topic.name, {}, topic.partitions, topic.replicas, has_records});
   }
   return reply;
 }

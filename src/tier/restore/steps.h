@@ -15,6 +15,11 @@ namespace taffrail::tier::restore {
 /// The topics that the restore has created, and that still exist.
 std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id);
 
+/// Reads each of `places` from its start on, until about `until`. The reply has them with their new
+/// starts, and each gap both as a finding and in the `purged` of its one restore.
+Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupReader& backup,
+                                    std::vector<TierPartition> places, Instant until);
+
 /// What a backup's __consumer_offsets says about the topics of one restore.
 struct SavedGroups;
 
@@ -27,6 +32,9 @@ class Steps {
 
   /// Checks that the restore can begin, and lists its topics. Errors: also kNotFound.
   Result<TierReply> preview(Task& task, const BackupReader& backup);
+  /// Checks the configs and rules, whether or not the names are free. The reply has the refusals as
+  /// findings, and the partitions whose records a restore would read. Errors: also kNotFound.
+  Result<TierReply> rehearse(Task& task, const BackupReader& backup);
   /// Stores a new restore.
   Result<> begin(Task& task);
   /// Goes as far as it can, and returns what it waits for.
@@ -42,6 +50,8 @@ class Steps {
   Result<> submit(Task& task, const ControllerCommand& command);
   Result<> store(Task& task, std::string_view step, std::vector<ArchiveCommand::Change> more = {});
   Result<std::vector<MirrorTopic>> plan_topics(const BackupReader& backup);
+  std::unexpected<Error> lacks_topic() const;
+  Result<> try_creation(Task& task, const std::vector<MirrorTopic>& topics);
   Result<> create_topics(Task& task, const BackupReader& backup);
   std::string missing_records(Task& task, const BackupReader& backup,
                               const std::vector<MirrorTopic>& topics);

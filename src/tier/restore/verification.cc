@@ -1,0 +1,86 @@
+// Answers kVerifyBackup. It changes nothing.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/internal_topics.h"
+#include "runtime/at_once.h"
+#include "tier/restore/steps.h"
+
+namespace taffrail::tier::restore {
+namespace {
+
+constexpr size_t kVerifiedAtOnce = 16;
+
+TierFinding describe_gap(const std::string& topic, int32_t partition, const Gap& gap) {
+  const std::string place = fmt::format("{}-{}", topic, partition);
+  if (gap.from == gap.end)
+    return {"table missing", place,
+            fmt::format("{}; its objects are found by their names, so after an unclean election "
+                        "they may hold records that the partition had lost",
+                        gap.why),
+            true};
+  return {"records missing", place,
+          fmt::format("offsets {} to {}{}: {}", gap.from.value, gap.end.value - 1,
+                      topic == kOffsetsTopic ? ", so some groups get older positions or none" : "",
+                      gap.why),
+          true};
+}
+
+}  // namespace
+
+Result<TierReply> Steps::rehearse(Task& task, const BackupReader& backup) {
+  const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
+  if (topics.empty() && !record_.topics.empty()) return lacks_topic();
+  TierReply reply{.restores = {record_}};
+  std::map<ConfigMap, std::string> refusals;
+  std::set<TopicId> needed;
+  for (const MirrorTopic& topic : topics) {
+    needed.insert(topic.mirror.source_id);
+    if (!refusals.contains(topic.configs)) {
+      // The topic's own name may be taken.
+      MirrorTopic trial = topic;
+      trial.name = fmt::format("{:016x}", broker_.runtime().random().next());
+      trial.partitions = 1;
+      const Result<> valid = try_creation(task, {trial});
+      if (!valid && valid.error().code != Errc::kInvalid) return std::unexpected(valid.error());
+      refusals[topic.configs] = valid ? "" : valid.error().detail();
+    }
+    if (const std::string& why = refusals[topic.configs]; !why.empty())
+      reply.findings.push_back({"topic refused", topic.name, why, true});
+  }
+  for (const security::Rule& rule : backup.manifest().access.rules)
+    if (const auto why = security::why_invalid(rule))
+      reply.findings.push_back({"rule refused", rule.text(), *why, true});
+  for (const TierTopic& topic : backup.manifest().topics)
+    if (needed.contains(topic.id) ||
+        (topic.name == kOffsetsTopic && needed.insert(topic.id).second))
+      reply.topics.push_back({topic.name, topic.id, topic.partitions, 0, topic.is_uploaded});
+  for (const TierPartition& of : backup.manifest().partitions)
+    if (needed.contains(of.key.topic) && backup.has(of.key) && of.start < of.end)
+      reply.partitions.push_back({.key = of.key, .start = of.start, .end = of.end});
+  return reply;
+}
+
+Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupReader& backup,
+                                    std::vector<TierPartition> places, Instant until) {
+  std::map<TopicId, std::string> names;
+  for (const TierTopic& topic : backup.manifest().topics) names[topic.id] = topic.name;
+  TierReply reply{.restores = {{}}};
+  const auto verify = [&](Task& reader, TierPartition& place) -> Result<> {
+    std::vector<Gap> gaps;
+    place.end = backup.entry(place.key).end;
+    place.start = TRY(backup.verify(reader, backup.entry(place.key), place.start, until, gaps));
+    for (const Gap& gap : gaps) {
+      reply.findings.push_back(describe_gap(names[place.key.topic], place.key.partition, gap));
+      reply.restores.front().purged.push_back(text_of_gap(place.key, gap));
+    }
+    return {};
+  };
+  TRY(for_each_at_once(task, runtime, "tier/verify", std::span(places), kVerifiedAtOnce, verify,
+                       BegunWork::kIsCancelled));
+  reply.partitions = std::move(places);
+  return reply;
+}
+
+}  // namespace taffrail::tier::restore

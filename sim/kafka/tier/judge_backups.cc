@@ -230,7 +230,7 @@ void BucketJudge::check_restored(const PartitionKey& key, const std::set<Offset>
   std::erase_if(truth.items, [&](const auto& one) {
     const auto& [at, item] = one;
     return missing.contains(at) || (missing.upper_bound(at) != missing.end() &&
-                                    copy.find(at) == nullptr && !item.is_visible());
+                                    copy.find(at) == nullptr && item.fate != Item::Fate::kCommitted);
   });
   Result<> same = compare(entry->key, copy.items, truth, entry->start, entry->end);
   // Another operator may have trimmed the copy already, which History has judged.

@@ -195,12 +195,12 @@ TEST_F(WaysBack, ADeletionThatOvertakesAnUploadLeadsToANewCut) {
     b.write("t", {"1"});
     b.back_up();
     b.write("t", {"2"});
-    store.refuses_puts = true;
+    store.refuses_puts = "";
     const TierRequest create{.action = TierRequest::Action::kCreate, .name = "overtaken"};
     EXPECT_FALSE(admin::ask_tiers(b.task, b.at, create, b.in(1_s)));
     b.write("t", {"3"});
     ASSERT_TRUE(client::ClusterAdmin(b.at).trim(b.task, {"t", 0}, Offset(2), b.in()));
-    store.refuses_puts = false;
+    store.refuses_puts.reset();
     const auto made = admin::ask_tiers(b.task, b.at, create, b.in(60_s));
     EXPECT_TRUE(made && made->backups.at(0).is_whole);
   });
@@ -264,7 +264,8 @@ TEST_F(WaysBack, ARestoreReadsTheHistoryOfGroupsOnceAndAtOnce) {
     b.restore({.topics = "t", .prefix = "old."});
     EXPECT_LT(b.now() - began, 5_s);
     for (char name = 'a'; name < 'k'; ++name)
-      EXPECT_EQ(groups.committed(b.task, {name}, b.in()).value()[{"old.t", 0}].offset, Offset(30));
+      EXPECT_EQ(groups.committed(b.task, {name}, b.in()).value().at({"old.t", 0}).offset,
+                Offset(30));
   });
 }
 
@@ -313,15 +314,28 @@ TEST_F(WaysBack, AStoreThatRefusesUploadsGetsAboutOneAMinute) {
   on([&](const Bench& b) {
     b.create("t", {}, 100);
     b.back_up();
-    store.refuses_puts = true;
+    store.refuses_puts = "";
     b.write("t", Values(3, std::string(3000, 'v')), 100);
     b.let_pass(300_s);
     const uint64_t before = store.received_bytes;
     b.let_pass(600_s);
     EXPECT_LT(store.received_bytes - before, 12U * 4_KiB);
-    store.refuses_puts = false;
+    store.refuses_puts.reset();
     b.let_pass(70_s);
     EXPECT_TRUE(b.back_up().is_whole);
+  });
+}
+
+TEST_F(WaysBack, ARefusedPartitionHoldsUpNoOther) {
+  on([&](const Bench& b) {
+    const TopicId id = b.create("t", {}, 2);
+    b.back_up();
+    store.refuses_puts = tier::folder_of("", {id, 0});
+    b.write("t", Values(3, std::string(3000, 'v')));
+    b.let_pass(200_s);
+    b.write("t", Values(3, std::string(3000, 'v')), 2);
+    b.let_pass(2_s);
+    EXPECT_FALSE(objects_of(id).empty());
   });
 }
 

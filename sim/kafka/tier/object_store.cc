@@ -189,7 +189,8 @@ struct ObjectStore::State {
 
   http::Response change(const std::string& key, const http::Request& request, std::string body) {
     const bool is_put = request.method == "PUT";
-    if (is_put && (store.refuses_puts || (store.refuses_overwrites && store.objects.contains(key))))
+    if (is_put && ((store.refuses_puts && key.contains(*store.refuses_puts)) ||
+                   (store.refuses_overwrites && store.objects.contains(key))))
       return store_error(403, "AccessDenied");
     garble(body);
     if (has_wrong_checksum(request, body)) return store_error(400, "BadDigest");

@@ -41,8 +41,8 @@ class ObjectStore {
   Duration latency;                       ///< Each request waits so long.
   int64_t download_bytes_per_second = 0;  ///< All GETs share it evenly. 0 is no limit.
   bool hides_absence = false;  ///< A missing object gets status 403, as for keys that may not list.
-  bool refuses_overwrites = false;  ///< As under a retention lock.
-  bool refuses_puts = false;
+  bool refuses_overwrites = false;          ///< As under a retention lock.
+  std::optional<std::string> refuses_puts;  ///< Of the keys that contain this.
   uint64_t requests = 0;
   uint64_t received_bytes = 0;
   /// Called before the change takes effect.

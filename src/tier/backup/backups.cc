@@ -202,7 +202,7 @@ class Backups final : public Part {
       if (entry.line != 0) lines[entry.key] = entry.line;
     removal_.may_lack_lines |= !reign_.lines || !std::ranges::includes(lines, *reign_.lines);
     reign_.lines = std::move(lines);
-    reign_.may_find_lines |= made.backup.is_whole;
+    reign_.may_find_lines |= made.backup.is_whole || made.is_whole_elsewhere;
   }
 
   // A restore chooses the newest whole backup, so the report of a line that it lacks cannot wait

@@ -21,7 +21,7 @@ std::string name_of(uint64_t line, const ObjectId& id);
 /// The random number of an object that reaches into open transactions has these bits. No
 /// partition's table lists such an object, and its footer does not know how those transactions
 /// ended.
-inline constexpr uint64_t kTailBits = uint64_t{0xFFFF} << 48;
+inline constexpr uint64_t kTailBits = uint64_t{0xFFFF'FFFF} << 32;
 inline bool is_tail(const ObjectId& id) { return id.random >= kTailBits; }
 struct ObjectKey {
   PartitionKey partition = {};

@@ -11,26 +11,22 @@
 
 namespace taffrail::tier {
 
-/// While the store refuses uploads, a shard offers it one object after each pause. The pause
-/// doubles up to 64 times its first length.
-class Refusals {
+/// The partitions of a shard whose uploads the store has refused take turns: one of them offers it
+/// an object after each pause. The pause doubles up to 64 times its first length.
+class RefusedTurns {
  public:
-  bool go_on() const { return last_.has_value(); }
-  /// Errors: the last refusal, unless it is time for an attempt.
-  Result<> admit(Instant now, Duration first_pause) {
-    if (!last_) return {};
-    if (now < next_attempt_) return std::unexpected(*last_);
-    next_attempt_ = now + first_pause * (int64_t{1} << std::min(attempts_++, uint64_t{6}));
-    return {};
-  }
-  void see_put(const Result<>& outcome) {
-    if (outcome) *this = {};
-    if (!outcome && outcome.error().code == Errc::kRefused) last_ = outcome.error();
+  /// Each asks again after `first_pause`, with the time of its last refusal. The oldest goes first.
+  bool admit(Instant now, Duration first_pause, Instant refused_at) {
+    oldest_ = std::min(oldest_, refused_at);
+    if (now < next_ || (refused_at > oldest_ && now < next_ + first_pause * 2)) return false;
+    next_ = now + first_pause * (int64_t{1} << std::min(attempts_++, uint64_t{6}));
+    oldest_ = Instant::never();
+    return true;
   }
 
  private:
-  std::optional<Error> last_;
-  Instant next_attempt_;
+  Instant next_;
+  Instant oldest_ = Instant::never();  ///< Among those that have asked since the last turn.
   uint64_t attempts_ = 0;
 };
 
@@ -46,7 +42,7 @@ struct UploadContext {
   /// Full objects reuse these, because fresh pages cost more than the copy into them.
   std::vector<Slice> buffers = {};
   Precedents precedents = {};
-  Refusals refusals = {};
+  RefusedTurns refused = {};
 
   void free_idle_buffers() { std::erase_if(buffers, std::mem_fn(&Slice::unique)); }
   /// The time between two looks at a partition, two drops, or two attempts.
@@ -184,6 +180,8 @@ class UploadJob {
   Instant rests_until_;
   Instant drops_from_;
   std::optional<Instant> uploaded_at_;
+  std::optional<Error> refusal_;  ///< That of the last PUT that the store has answered.
+  Instant refused_at_;
   std::optional<Instant> behind_since_;
   std::shared_ptr<CompactedFile> file_;  ///< The one that the present upload reads.
   Scope puts_;

@@ -197,7 +197,8 @@ Result<> UploadJob::trim(Task& task) {
 // --- Uploads.
 
 Result<> UploadJob::upload(Task& task) {
-  TRY(context_.refusals.admit(runtime_.now(), context_.pause()));
+  if (refusal_ && !context_.refused.admit(runtime_.now(), context_.pause(), refused_at_))
+    return std::unexpected(*refusal_);
   TRY(own_bucket(task));
   // A partition that has lost its state must never touch its former objects.
   const auto draw_line = [this](TierState& state) -> Result<> {
@@ -243,8 +244,8 @@ Result<> UploadJob::send_objects(Task& task, TierState table, Offset commits_fro
   for (int count = 0;;) {
     partition = TRY(led());
     const int64_t waiting_bytes = partition->tiering().waiting_bytes - taken_bytes;
-    if (begun && underway.size() < (context_.refusals.go_on() ? 1 : kPutsOfPartitionMax) &&
-        may_upload(*partition) && (underway.empty() || !underway.front()->done.is_set()) &&
+    if (begun && underway.size() < (refusal_ ? 1 : kPutsOfPartitionMax) && may_upload(*partition) &&
+        (underway.empty() || !underway.front()->done.is_set()) &&
         (count == 0 || from < commits_from ||
          (count < kObjectsOfTurnMax && needs_object(*partition, from, waiting_bytes)))) {
       const auto next = begin_put(task, table, from, waiting_bytes);
@@ -355,7 +356,11 @@ Result<> UploadJob::put(Task& task, const TierState& table, Slice bytes) {
   });
   const Duration sending = Duration::from_ms(static_cast<int64_t>(size / kSlowestPutBytesPerMs));
   const Result<> sent = bucket->put(task, folder + name, std::move(bytes), deadline() + sending);
-  context_.refusals.see_put(sent);
+  if (sent && std::exchange(refusal_, std::nullopt)) context_.refused = {};
+  if (!sent && sent.error().code == Errc::kRefused) {
+    refusal_ = sent.error();
+    refused_at_ = runtime_.now();
+  }
   TRY(sent);
   TRY(read_footer(task, *bucket, folder, table.line, row.object, deadline()));
   context_.uploaded_bytes += size;

@@ -34,7 +34,7 @@ Result<> claim(Task& task, Steward& steward) {
   for (const auto& [id, dated] : listed)
     if (!steward.image().archive_items().contains(item_key(id)))
       unknown.push_back({id, after.name});
-  KnownHeads heads;
+  Listing heads;
   TRY(read_heads(task, steward, unknown, heads));
   Changes changes(1, {"archive", encode_tier(*before), encode_tier(after)});
   for (BackupRecord& one : unknown) {
@@ -81,7 +81,7 @@ class Backups final : public Part {
       return reply;
     } else {
       TierReply reply = request.restore.source.empty() ? items() : TierReply();
-      reply.backups = TRY(list_backups(task, steward, request, heads_));
+      reply.backups = TRY(list_backups(task, steward, request, listing_));
       return reply;
     }
     return items();
@@ -374,7 +374,7 @@ class Backups final : public Part {
   Reign reign_;
   bool has_news_ = false;
   std::vector<std::pair<std::string, bool>> wanted_;  ///< By kCreate: names, and whether to keep.
-  KnownHeads heads_;
+  Listing listing_;
   CutFigures cuts_;
   RemovalFigures removal_;
   Decisions decisions_;

@@ -28,7 +28,11 @@ Result<std::vector<Archive>> list_archives(Task& task, const Steward& steward) {
 }
 
 Result<bool> read_is_whole_for(Task& task, Steward& steward, const BackupRecord& backup,
-                               const std::string& pattern) {
+                               const std::string& pattern, Listing& known) {
+  const Mutex::Lock alone = TRY(known.reading.lock(task, steward.give_up));
+  if (std::exchange(known.pattern, pattern) != pattern || known.partial.size() > 1000)
+    known.partial.clear();
+  if (known.partial.contains(backup.id)) return false;
   if (steward.bucket == nullptr) TRY(steward.open(task));
   Result<Manifest> manifest =
       read_manifest(task, *steward.bucket, backup.archive, backup.id, steward.soon());
@@ -37,13 +41,15 @@ Result<bool> read_is_whole_for(Task& task, Steward& steward, const BackupRecord&
   const auto purged =
       TRY(read_purged(task, *steward.bucket, backup.archive, backup.id, steward.soon()));
   leave_out_purged(*manifest, purged);
-  return is_whole_for(*manifest, pattern);
+  if (is_whole_for(*manifest, pattern)) return true;
+  known.partial.insert(backup.id);
+  return false;
 }
 
 /// Keeps the backups of unfinished restores, and all from the newest back to the first that is
 /// whole for the wanted topics. That one is then called whole.
 Result<> keep_candidates(Task& task, Steward& steward, const TierRequest& request, Archive& all,
-                         KnownHeads& known) {
+                         Listing& known) {
   const RestoreRecord& what = request.restore;
   const std::string latest = id_of_time(WallTime{request.cut}) + '~';
   // The client has to learn of an archive even if all its backups are too late.
@@ -68,7 +74,7 @@ Result<> keep_candidates(Task& task, Steward& steward, const TierRequest& reques
     }
     BackupRecord& one = all[i];
     if (!one.is_whole && !what.topics.empty() && i < rejoined + kPartialBackupsReadMax)
-      one.is_whole = TRY(read_is_whole_for(task, steward, one, what.topics));
+      one.is_whole = TRY(read_is_whole_for(task, steward, one, what.topics, known));
     if (one.is_whole && i >= rejoined) all.resize(i + 1);
   }
   return {};
@@ -77,16 +83,16 @@ Result<> keep_candidates(Task& task, Steward& steward, const TierRequest& reques
 }  // namespace
 
 Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> backups,
-                    KnownHeads& known) {
+                    Listing& known) {
   const auto read = [&](Task& reader, BackupRecord& one) -> Result<> {
     const std::string key = backups_folder(one.archive) + one.id;
     const Result<BackupRecord> head =
-        known.contains(key)
-            ? known.at(key)
+        known.heads.contains(key)
+            ? known.heads.at(key)
             : read_manifest_head(reader, *steward.bucket, one.archive, one.id, steward.soon());
     if (!head && !is_unreadable_manifest(head.error())) return std::unexpected(head.error());
     if (head)
-      one = known[key] = *head;
+      one = known.heads[key] = *head;
     else
       one.trouble = head.error().detail();
     one.is_written = true;
@@ -108,7 +114,7 @@ Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> 
 }
 
 Result<std::vector<BackupRecord>> list_backups(Task& task, Steward& steward,
-                                               const TierRequest& request, KnownHeads& known) {
+                                               const TierRequest& request, Listing& known) {
   const RestoreRecord& what = request.restore;
   std::vector<Archive> archives{usable_backups(steward.image())};
   if (!what.source.empty()) {
@@ -125,7 +131,7 @@ Result<std::vector<BackupRecord>> list_backups(Task& task, Steward& steward,
       TRY(read_heads(task, steward, archive, known));
     std::ranges::move(archive, std::back_inserter(all));
   }
-  if (!what.source.empty()) known.clear();
+  if (!what.source.empty()) known.heads.clear();
   std::ranges::stable_sort(all, {}, &BackupRecord::time);
   return all;
 }

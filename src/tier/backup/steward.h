@@ -95,15 +95,20 @@ struct Decisions {
 };
 
 // catalog.cc
-/// The heads that a listing of a source has read. Its next attempt continues with them.
-using KnownHeads = std::map<std::string, BackupRecord>;
+/// What a listing has read. Its next attempt continues with that.
+struct Listing {
+  std::map<std::string, BackupRecord> heads;
+  std::string pattern;
+  std::set<std::string> partial;  ///< The ids of backups that are partial for that pattern.
+  Mutex reading;                  ///< It is held while a whole manifest is in memory.
+};
 /// A backup that cannot be read is partial, and has no time.
 Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> backups,
-                    KnownHeads& known);
+                    Listing& known);
 /// Answers kBackups, the oldest first. For a restore it lists only those between which that
 /// chooses.
 Result<std::vector<BackupRecord>> list_backups(Task& task, Steward& steward,
-                                               const TierRequest& request, KnownHeads& known);
+                                               const TierRequest& request, Listing& known);
 
 // cut_steps.cc
 /// kStarts, kHold, kEnds and kRelease, for the partitions that this shard leads.

@@ -436,6 +436,17 @@ TEST_F(ColdHistory, ALookupByTimeTakesAboutAsLongAsReading) {
   });
 }
 
+TEST_F(ColdHistory, AVerificationEndsOverASlowLink) {
+  make(16, Values(4, std::string(500'000, 'v')));
+  store.download_bytes_per_second = 500'000;
+  on([](const Bench& b) {
+    RestoreRecord what;
+    ASSERT_TRUE(admin::choose_backup(b.task, b.at, what, {}, b.in()));
+    const auto verified = admin::verify_backup(b.task, b.at, what, b.in(200_s));
+    EXPECT_TRUE(verified && verified->findings.empty());
+  });
+}
+
 TEST_F(ColdHistory, ASlowLinkDeliversAtItsSpeed) {
   make(32, Values(2, std::string(500'000, 'v')));
   store.latency = 40_ms;

@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <deque>
+#include <ranges>
 
 #include "admin/inquiry.h"
 #include "admin/mirror/site.h"
@@ -132,19 +134,24 @@ Result<TierReply> verify_backup(Task& task, client::Cluster& cluster, const Rest
   TierReply all = TRY(ask());
   RestoreRecord skipping = what;
   skipping.remarks = all.restores.front().remarks;
-  for (auto next = all.partitions.begin();;) {
-    while (next != all.partitions.end() && request.partitions.size() < kPartitionsOfRequestMax)
-      request.partitions.push_back(*next++);
-    if (request.partitions.empty()) break;
-    const size_t left =
-        request.partitions.size() + static_cast<size_t>(all.partitions.end() - next);
-    if (watch) watch({.text = "reading " + count_of(left, "more partition")}, deadline);
+  std::deque<TierPartition> left(all.partitions.begin(), all.partitions.end());
+  for (size_t width = kPartitionsOfRequestMax; !left.empty();) {
+    if (watch) watch({.text = "reading " + count_of(left.size(), "more partition")}, deadline);
+    const auto end = left.begin() + static_cast<ptrdiff_t>(std::min(width, left.size()));
+    request.partitions.assign(left.begin(), end);
+    left.erase(left.begin(), end);
     TierReply some = TRY(ask());
+    if (some.partitions.size() != request.partitions.size())
+      return client::mismatched_response("DescribeCluster");
     std::ranges::move(some.findings, std::back_inserter(all.findings));
     std::ranges::move(some.restores.front().purged, std::back_inserter(skipping.purged));
-    request.partitions = std::move(some.partitions);
-    std::erase_if(request.partitions,
-                  [](const TierPartition& one) { return one.start >= one.end; });
+    // Reads that share a slow link may all be cut off.
+    const bool is_stuck = std::ranges::equal(some.partitions, request.partitions, {},
+                                             &TierPartition::start, &TierPartition::start);
+    if (is_stuck && width == 1) return fail(Errc::kTimedOut, "the bucket does not answer in time");
+    width = is_stuck ? 1 : std::min(width * 2, kPartitionsOfRequestMax);
+    for (const TierPartition& one : std::views::reverse(some.partitions))
+      if (one.start < one.end) left.push_front(one);
   }
   all.restores = {std::move(skipping)};
   return all;

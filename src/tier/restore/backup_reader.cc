@@ -295,13 +295,15 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
   return {};
 }
 
-Result<Offset> BackupReader::verify(Task& task, const TierPartition& of, Offset from, Instant until,
-                                    std::vector<Gap>& found) const {
+Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at, Instant until,
+                              std::vector<Gap>& found) const {
   const Visit ignore = [](const Slice&) { return Result<>(); };
   Finder finder(task, *this, of, /*may_search=*/true);
-  Offset at = std::max(from, of.start);
-  while (at < of.end && shard_.broker().runtime().now() < until) {
+  at = std::max(at, of.start);
+  for (bool has_table = true; at < of.end && shard_.broker().runtime().now() < until;) {
     Finder::Found object = TRY(finder.find(at));
+    if (finder.table_loss && std::exchange(has_table, false))
+      found.insert(found.begin(), {of.start, of.start, finder.table_loss->detail()});
     if (const auto footer = object.footer) {
       Result<Offset> next = read_blocks(task, of, *footer, at, of.end, kReadBlocksMax, ignore);
       for (int reads = 0; reads < kReadsOfDamage && !next && means_damage(next.error()); ++reads)
@@ -318,13 +320,12 @@ Result<Offset> BackupReader::verify(Task& task, const TierPartition& of, Offset 
     // their markers.
     if (gap.end > of.last_stable) gap = {std::min(at, of.last_stable), of.end, gap.why};
     at = gap.end;
-    if (!found.empty() && found.back().end >= gap.from)
+    if (!found.empty() && found.back().from < found.back().end && found.back().end >= gap.from)
       found.back() = {std::min(found.back().from, gap.from), gap.end, found.back().why};
     else
       found.push_back(std::move(gap));
   }
-  if (finder.table_loss) found.push_back({of.start, of.start, finder.table_loss->detail()});
-  return at;
+  return {};
 }
 
 // A later object would show a transaction as committed that the promotion has to abort (I-O3).

@@ -115,9 +115,7 @@ class Restorer final : public Part {
     const auto backup = TRY(open_anew(task, what));
     if (Work unused; request.partitions.empty())
       return Steps(shard_, *term, what, unused.groups).rehearse(task, *backup);
-    const Instant now = runtime().now();
-    return verify_partitions(task, runtime(), *backup, request.partitions,
-                             now + (deadline - now) / 3);
+    return verify_partitions(task, runtime(), *backup, request.partitions, deadline);
   }
 
   Result<TierReply> begin(Task& task, const RestoreRecord& given, bool is_dry_run) {

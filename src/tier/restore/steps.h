@@ -15,10 +15,10 @@ namespace taffrail::tier::restore {
 /// The topics that the restore has created, and that still exist.
 std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id);
 
-/// Reads each of `places` from its start on, until about `until`. The reply has them with their new
-/// starts, and each gap both as a finding and in the `purged` of its one restore.
+/// Reads each of `places` from its start on, and returns before the deadline. The reply has them
+/// with their new starts, and each gap both as a finding and in the `purged` of its one restore.
 Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupReader& backup,
-                                    std::vector<TierPartition> places, Instant until);
+                                    std::vector<TierPartition> places, Instant deadline);
 
 /// What a backup's __consumer_offsets says about the topics of one restore.
 struct SavedGroups;

@@ -63,22 +63,39 @@ Result<TierReply> Steps::rehearse(Task& task, const BackupReader& backup) {
 }
 
 Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupReader& backup,
-                                    std::vector<TierPartition> places, Instant until) {
+                                    std::vector<TierPartition> places, Instant deadline) {
   std::map<TopicId, std::string> names;
   for (const TierTopic& topic : backup.manifest().topics) names[topic.id] = topic.name;
   TierReply reply{.restores = {{}}};
+  const Instant began = runtime.now();
+  Result<> outcome;
+  bool has_advanced = false;
   const auto verify = [&](Task& reader, TierPartition& place) -> Result<> {
     std::vector<Gap> gaps;
+    const Offset from = place.start;
     place.end = backup.entry(place.key).end;
-    place.start = TRY(backup.verify(reader, backup.entry(place.key), place.start, until, gaps));
+    const Result<> read = backup.verify(reader, backup.entry(place.key), place.start,
+                                        began + (deadline - began) / 3, gaps);
+    if (!read && !reader.cancelled()) outcome = read;
+    has_advanced |= place.start > from;
     for (const Gap& gap : gaps) {
       reply.findings.push_back(describe_gap(names[place.key.topic], place.key.partition, gap));
       reply.restores.front().purged.push_back(text_of_gap(place.key, gap));
     }
     return {};
   };
-  TRY(for_each_at_once(task, runtime, "tier/verify", std::span(places), kVerifiedAtOnce, verify,
-                       BegunWork::kIsCancelled));
+  // A read over a slow link must not keep the reply beyond the deadline.
+  Event ended;
+  Scope scope;
+  runtime.spawn(scope, "tier/verify", [&](Task& all) {
+    (void)for_each_at_once(all, runtime, "tier/verify", std::span(places), kVerifiedAtOnce, verify,
+                           BegunWork::kIsCancelled);
+    ended.set();
+  });
+  (void)ended.wait(task, began + (deadline - began) * 3 / 4);
+  scope.cancel();
+  scope.join(task);
+  if (!has_advanced) TRY(outcome);
   reply.partitions = std::move(places);
   return reply;
 }

@@ -19,7 +19,6 @@ Result<> BackingUp::prepare() {
                   {std::string(kBackupRetentionConfig), std::to_string(4 * interval_ms)}};
   // A team that may not pause its retention can still get a restored topic.
   pace["taffrail.topic.limits.old"] = "taffrail.retention.paused=false";
-  if (set.on("tier.odd_lags")) pace["log.cleaner.min.compaction.lag.ms"] = "2";
   for (const char* way : {"copy", "fetch"})
     if (set.on("tier.rate_bytes"))
       pace[fmt::format("remote.log.manager.{}.max.bytes.per.second", way)] =
@@ -191,6 +190,7 @@ Result<> BackingUp::purge(std::set<std::string>& garbage) {
 
 Result<> BackingUp::check_last_backup() {
   if (sites_.settings.on("tier.open_transaction")) TRY(restore_open_transaction());
+  if (sites_.settings.on("tier.odd_lags")) TRY(restore_odd_lags());
   desk_.garbage = judge_.garbage(at_);
   if (!desk_.has_restored || sites_.gone) TRY(restore_drawn(0));
   TRY(await_borrowers());

@@ -70,6 +70,8 @@ class BackingUp : public Procedure {
   Result<bool> purge_beside_restore(uint64_t line_id);
   /// Takes and restores a whole backup while a transaction with a long timeout is open in kOrders.
   Result<> restore_open_transaction();
+  /// The same while the cluster's least lag of compaction exceeds the greatest of kOrders.
+  Result<> restore_odd_lags();
   Result<> check_orders(const Topic& orders);
   Result<> check_groups(const Topic& orders);
   Result<> check_rest(const Backup& backup);

@@ -4,6 +4,7 @@
 
 #include "admin/epoch_end.h"
 #include "client/admin/access_admin.h"
+#include "client/admin/cluster_admin.h"
 #include "client/admin/config_admin.h"
 #include "client/admin/queue_admin.h"
 #include "controller/controller.h"
@@ -224,6 +225,27 @@ Result<> BackingUp::restore_open_transaction() {
   TRY(ended);
   judge_.check_restored(TRY(restore_one(*backup, key)));
   ++history_.reached["open transactions restored"];
+  return {};
+}
+
+Result<> BackingUp::restore_odd_lags() {
+  const Topic* orders = history_.find(at_, kOrders);
+  if (orders == nullptr || !orders->is_writable()) return {};
+  const auto set_lag = [&](const std::optional<std::string>& ms) {
+    return client::ClusterAdmin(c_.at(at_))
+        .alter_configs(c_.task, {}, {{"log.cleaner.min.compaction.lag.ms", ms}}, soon());
+  };
+  Backup* backup = nullptr;
+  TRY(insist("keep a backup", [&]() -> Result<> {
+    // While the lag is set, no config of the topic can be changed.
+    TRY(set_lag(std::nullopt));
+    (void)tend();
+    TRY(set_lag("2"));
+    backup = TRY(back_up(/*keeps=*/true));
+    backup->is_lent = true;
+    return set_lag(std::nullopt);
+  }));
+  judge_.check_restored(TRY(restore_one(*backup, {orders->id, 0})));
   return {};
 }
 

@@ -365,18 +365,11 @@ TEST(Backups, DoNotExpireWhileTheNewestWholeOneIsUnreadable) {
 TEST(Backups, KeepTheNewestOneAlthoughItTookTheWholeRetention) {
   BackedUp site(1);
   site.configure("taffrail.backup.retention.ms", "20000");
-  site.create("t");
+  site.store.refuses_puts = site.create("t").text();
   site.back_up();
-  site.run([&](Task& task, client::Cluster& c) {
-    client::TransactionalProducer producer(c, {"id"});
-    EXPECT_TRUE(producer.init(task, site.soon(c)));
-    EXPECT_TRUE(producer.begin());
-    EXPECT_TRUE(producer.send(task, "t", 0, {"k", "v"}));
-    EXPECT_TRUE(c.runtime().sleep_for(task, 35_s));
-    const TierReply listed = admin::ask_tiers(task, c, {kBackups}, site.soon(c)).value();
-    EXPECT_FALSE(listed.backups.back().is_whole);
-    producer.close(task);
-  });
+  site.write("t");
+  site.world.run_for(35_s);
+  EXPECT_FALSE(site.ask(kBackups).value().backups.back().is_whole);
 }
 
 TEST(Backups, StayKeptWhenTheMetadataForgetsIt) {

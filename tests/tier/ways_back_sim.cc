@@ -172,8 +172,9 @@ TEST_F(WaysBack, EachLostObjectCostsExactlyTheRecordsThatTheVerificationNames) {
       what.prefix = fmt::format("c{}.", i);
       const TierReply verified = admin::verify_backup(b.task, b.at, what, b.in()).value();
       ASSERT_FALSE(verified.findings.empty());
-      EXPECT_THAT(verified.findings[0].subject, HasSubstr(is_of_records ? "t-0" : "__consumer"));
-      EXPECT_THAT(verified.findings[0].text,
+      EXPECT_THAT(verified.findings.back().subject,
+                  HasSubstr(is_of_records ? "t-0" : "__consumer"));
+      EXPECT_THAT(verified.findings.back().text,
                   HasSubstr(fmt::format("offsets {} to {}", row.base.value, row.end.value - 1)));
       b.restore(verified.restores.at(0));
       Values owed;

@@ -122,7 +122,8 @@ class BackupReader::Finder {
  private:
   Result<TierRow> row_of(Offset at) {
     if (!newest_) newest_ = footers_(of_.newest);
-    return find_row(TRY(*newest_)->rows, at, footers_);
+    if (!*newest_) return std::unexpected(newest_->error());
+    return find_row(newest_->value()->rows, at, footers_);
   }
 
   // The footer of a tail does not know the outcomes of its transactions.
@@ -303,7 +304,7 @@ Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at, I
   for (bool has_table = true; at < of.end && shard_.broker().runtime().now() < until;) {
     Finder::Found object = TRY(finder.find(at));
     if (finder.table_loss && std::exchange(has_table, false))
-      found.insert(found.begin(), {of.start, of.start, finder.table_loss->detail()});
+      found.insert(found.begin(), {of.start, of.start, finder.table_loss->message});
     if (const auto footer = object.footer) {
       Result<Offset> next = read_blocks(task, of, *footer, at, of.end, kReadBlocksMax, ignore);
       for (int reads = 0; reads < kReadsOfDamage && !next && means_damage(next.error()); ++reads)
@@ -315,7 +316,7 @@ Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at, I
       const auto block = std::ranges::upper_bound(footer->blocks, at, {}, &Block::end);
       object = {nullptr, block == footer->blocks.end() ? of.end : block->end, next.error()};
     }
-    Gap gap{at, std::min(object.next, of.end), object.why.detail()};
+    Gap gap{at, std::min(object.next, of.end), object.why.message};
     // No footer tells which transactions were open at the cut, so those from there on need all
     // their markers.
     if (gap.end > of.last_stable) gap = {std::min(at, of.last_stable), of.end, gap.why};

@@ -77,6 +77,8 @@ class BucketJudge final : public HistoryReader {
   Offset offset_in(const Backup& backup, const TopicId& input);
   /// The operator was told that the offsets `missing` are lost.
   void check_restored(const PartitionKey& key, const std::set<Offset>& missing = {});
+  /// What a restore promises if the table is lost and the original had several histories.
+  void check_once_written(const PartitionKey& key);
 
   std::map<std::string, Backup> backups;
   std::array<ArchiveRecord, 2> archives;

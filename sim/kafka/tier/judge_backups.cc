@@ -220,6 +220,20 @@ Offset BucketJudge::offset_in(const Backup& backup, const TopicId& input) {
   return last == nullptr ? kNoOffset : last->offset;
 }
 
+void BucketJudge::check_once_written(const PartitionKey& key) {
+  const Branch& copy = history_.log(key);
+  for (const auto& [at, item] : copy.items) {
+    const auto has_it = [&](const Branch& one) {
+      return one.find(at) != nullptr && one.find(at)->is_same(item);
+    };
+    if (at < copy.state.fork &&
+        std::ranges::none_of(
+            history_.branches({history_.topics[key.topic].original, key.partition}), has_it))
+      history_.blame(history_.at(
+          violated(kWholeBackup, "the original never had the record at offset {}", at.value), key));
+  }
+}
+
 void BucketJudge::check_restored(const PartitionKey& key, const std::set<Offset>& missing) {
   const Topic& topic = history_.topics[key.topic];
   const TierPartition* entry = topic.origin->find({topic.original, key.partition});
@@ -229,8 +243,9 @@ void BucketJudge::check_restored(const PartitionKey& key, const std::set<Offset>
   // Before a gap, a copy need not have markers and aborted records.
   std::erase_if(truth.items, [&](const auto& one) {
     const auto& [at, item] = one;
-    return missing.contains(at) || (missing.upper_bound(at) != missing.end() &&
-                                    copy.find(at) == nullptr && item.fate != Item::Fate::kCommitted);
+    return missing.contains(at) ||
+           (missing.upper_bound(at) != missing.end() && copy.find(at) == nullptr &&
+            item.fate != Item::Fate::kCommitted);
   });
   Result<> same = compare(entry->key, copy.items, truth, entry->start, entry->end);
   // Another operator may have trimmed the copy already, which History has judged.

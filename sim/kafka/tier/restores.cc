@@ -84,6 +84,7 @@ Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
   const TierRow lost = judge_.row_at(path);
   const bool is_own = path.contains(tier::folder_of("", key));
   std::set<Offset> missing;
+  bool lacks_table = false;
   TRY(insist("verify a backup", [&]() -> Result<> {
     const TierReply verified =
         TRY(admin::verify_backup(c_.task, c_.at(at_), what, c_.in(timeout())));
@@ -100,12 +101,17 @@ Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
       TRY(require(is_own && at >= std::min(lost.base, entry.last_stable) &&
                       (at < lost.end || lost.end > entry.last_stable),
                   fmt::format("it misses offset {} needlessly", at.value)));
+    lacks_table = std::ranges::count(verified.findings, "table missing", &TierFinding::name) > 0;
     what.purged = verified.restores.front().purged;
     return {};
   }));
   TRY(carry_out(at_, what));
   if (!missing.empty()) ++history_.reached["restores without lost records"];
-  if (const Topic* copy = history_.find(at_, what.prefix + what.topics))
+  const Topic* copy = history_.find(at_, what.prefix + what.topics);
+  if (copy == nullptr) return {};
+  if (lacks_table && history_.branches(key).size() > 1)
+    judge_.check_once_written({copy->id, 0});
+  else
     judge_.check_restored({copy->id, 0}, missing);
   return {};
 }

@@ -123,6 +123,9 @@ void SiteDraws::draw_store() {
   // A run has to outlast the retention of its backups, which the slowest clock may decide.
   s.stated.try_emplace("clock.offset", one_of({1_ms, 1_ms, 50_ms, 1_s}).ns);
   s.stated["clock.drift_ppm"] = 100;
+  // A removal waits out the clocks' offset for each page, and would fall behind the uploads.
+  if (s.stated["clock.offset"] >= (1_s).ns)
+    s.stated["tier.page_keys"] = std::max<int64_t>(s.stated["tier.page_keys"], 10);
   if (!has_tiers(s)) return;
   for (const char* name :
        {"tier.queue", "tier.schemas", "tier.bare_west", "tier.open_transaction", "tier.odd_lags"})

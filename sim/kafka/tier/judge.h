@@ -28,6 +28,8 @@ struct Backup {
   BackupRecord record;                     ///< As the metadata last had it.
   std::optional<tier::Manifest> manifest;  ///< Once it is in the store.
   std::map<PartitionKey, const Branch*> branches;
+  /// Each partition's branch when the item was listed. The manifest may land after a later loss.
+  std::map<PartitionKey, const Branch*> listed_in;
   bool has_expired = false;  ///< In any branch of the metadata.
   bool is_unwanted = false;  ///< An operator has asked for its removal.
   bool is_lent = false;      ///< An operator restores it at the other site.

@@ -38,6 +38,9 @@ void BucketJudge::see_metadata(Site site, const ClusterImage& image) {
     if (record.is_expired && !std::exchange(backup.has_expired, true)) check_expiry(backup);
     backup.site = site;
     backup.record = record;
+    if (backup.listed == LogIndex{})
+      for (const PartitionKey& key : history_.partitions(site))
+        backup.listed_in[key] = &history_.log(key);
     if (std::exchange(backup.is_unlisted, false) || backup.listed == LogIndex{})
       backup.listed = history_.metadata_seen[site];
   }
@@ -97,7 +100,12 @@ void BucketJudge::find_branch(Backup& backup, const TierPartition& entry) {
   const std::deque<Branch>& branches = history_.branches(entry.key);
   std::string why;
   bool lacks_object = false;
-  for (const Branch& truth : branches | std::views::reverse) {
+  // Any branch fits a partition without records.
+  std::vector<const Branch*> candidates;
+  if (backup.listed_in.contains(entry.key)) candidates.push_back(backup.listed_in.at(entry.key));
+  for (const Branch& one : branches | std::views::reverse) candidates.push_back(&one);
+  for (const Branch* candidate : candidates) {
+    const Branch& truth = *candidate;
     const Result<> same = compare(entry, truth, is_whole ? entry.start : truth.revived);
     if (same) {
       backup.branches.emplace(entry.key, &truth);

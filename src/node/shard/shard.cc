@@ -22,7 +22,6 @@
 #include "node/shard/listeners.h"
 #include "node/shard/queues.h"
 #include "node/shard/reconciler.h"
-#include "node/shard/silent_brokers.h"
 #include "node/shard/trash.h"
 #include "node/startup/shard_count.h"
 #include "node/token_upkeep.h"
@@ -188,7 +187,6 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { reconciler_->run(t); });
   runtime_.spawn(scope_, "node/trash", [this](Task& t) { trash_->run(t); });
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { announcer_->run(t); });
-  runtime_.spawn(scope_, "node/silences", [this](Task& t) { watch_silent_brokers(t, *this); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });
   runtime_.spawn(scope_, "txn/exchange", [this](Task& t) { txn_exchange_->run(t); });
   runtime_.spawn(scope_, "queue/exchange", [this](Task& t) { queues_->exchange().run(t); });

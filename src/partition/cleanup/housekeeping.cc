@@ -23,8 +23,8 @@ Instant next_housekeeping(Instant now, Duration interval, const PartitionKey& ke
 constexpr int64_t kIntervalsWhileIdle = 10;
 
 // Whether a round would find nothing to do until the next entry, apart from the scrub. Retention
-// has its own timer, and node/shard/silent_brokers.h reports a follower that falls silent. The rare
-// rounds remain for a step of the wall clock, and for a proposal that has failed.
+// has its own timer, and the leader's check of its quorum notices a follower that falls silent. The
+// rare rounds remain for a step of the wall clock, and for a proposal that has failed.
 bool is_at_rest(const PartitionState& s) {
   const Duration rest = s.options.housekeeping_interval * kIntervalsWhileIdle;
   if (s.applier.last().index < s.log.last_index() || s.log_start.is_pending() ||

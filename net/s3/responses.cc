@@ -9,7 +9,7 @@
 namespace taffrail::s3 {
 
 Result<Slice> read_body(Task& task, http::Client& from, const http::Response& head,
-                        ByteCount size_max, Runtime& runtime, Instant deadline, Duration patience) {
+                        ByteCount size_max, Runtime& runtime, Instant deadline, Duration timeout) {
   constexpr ByteCount kProgressBytes = 16_KiB;
   constexpr ByteCount kTurnBytes = 256_KiB;
   const auto length = parse_number<ByteCount>(head.header("content-length").value_or(""));
@@ -25,7 +25,7 @@ Result<Slice> read_body(Task& task, http::Client& from, const http::Response& he
                          [&](MutableBytes into) { std::copy_n(body.data(), size, into.data()); });
     std::memcpy(body.mutable_view().data() + size, piece.data(), piece.size());
     size += piece.size();
-    if (size % kProgressBytes < piece.size()) deadline = runtime.now() + patience;
+    if (size % kProgressBytes < piece.size()) deadline = runtime.now() + timeout;
     if (size % kTurnBytes < piece.size()) give_way(task);
   }
 }

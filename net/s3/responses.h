@@ -6,10 +6,10 @@
 
 namespace taffrail::s3 {
 
-/// The body that follows `head`. Every 16 KiB that arrive move the deadline to `patience` later, so
+/// The body that follows `head`. Every 16 KiB that arrive move the deadline to `timeout` later, so
 /// that a slow link discards nothing. Errors: as http::Client.
 Result<Slice> read_body(Task& task, http::Client& from, const http::Response& head,
-                        ByteCount size_max, Runtime& runtime, Instant deadline, Duration patience);
+                        ByteCount size_max, Runtime& runtime, Instant deadline, Duration timeout);
 /// Errors: kCorrupt unless these are the bytes that Bucket::get() promises.
 Result<Part> parse_part(const http::Response& head, const Slice& body,
                         std::optional<ByteCount> from, ByteCount size);

@@ -42,7 +42,7 @@ class ObjectStore {
   int64_t download_bytes_per_second = 0;  ///< All GETs share it evenly. 0 is no limit.
   bool hides_absence = false;  ///< A missing object gets status 403, as for keys that may not list.
   bool refuses_overwrites = false;          ///< As under a retention lock.
-  std::optional<std::string> refuses_puts;  ///< Of the keys that contain this.
+  std::optional<std::string> refuses_puts;  ///< It applies to the keys that contain this text.
   uint64_t requests = 0;
   uint64_t received_bytes = 0;
   /// Called before the change takes effect.

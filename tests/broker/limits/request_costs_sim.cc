@@ -52,6 +52,8 @@ class RequestCosts : public testing::TestWithParam<protocol::ApiKey> {
     BrokerContext& shard = *w.cluster.node(0)->shards().front();
     RequestCost cost;
     bool done = false;
+    const sim::DiskStats& disk = w.world.disk(w.cluster.broker(0)).stats();
+    const uint64_t written_before = disk.written_bytes;
     HeapMeter meter;
     shard.run("test/request", [&](Task& task) {
       ConnectionInfo connection;
@@ -75,6 +77,8 @@ class RequestCosts : public testing::TestWithParam<protocol::ApiKey> {
         600_s);
     CHECK(ended, "a request ends");
     cost.heap = meter.counts();
+    // The simulated disk keeps its files on the heap.
+    cost.heap.peak_bytes -= static_cast<int64_t>(disk.written_bytes - written_before);
     return cost;
   }
 

@@ -33,7 +33,7 @@ def java() -> Path:
 
 
 def java_17() -> Path:
-    """For Hadoop's S3 client and OpenSearch 2, which need the security manager that Java 24 lacks."""
+    """Hadoop's S3 client and OpenSearch 2 need the security manager, which Java 24 has lost."""
     home = os.environ.get("JAVA17_HOME") or next(Path("/usr/lib/jvm").glob("java-17-openjdk*"), "")
     if not home or not Path(home, "bin", "javac").exists():
         sys.exit("Install a JDK 17 (on Debian: openjdk-17-jdk-headless), or set JAVA17_HOME.")

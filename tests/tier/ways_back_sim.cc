@@ -114,6 +114,27 @@ TEST_F(WaysBack, AnOpenTransactionNeitherDelaysABackupNorKeepsRecordsOutOfIt) {
   });
 }
 
+// A restore borrows the stable objects, and the footer of the first tail does not know the abort.
+TEST_F(WaysBack, ATailIsNotUsedAgainOnceItsTransactionHasEnded) {
+  on([](const Bench& b) {
+    b.create("t", {{"remote.storage.enable", "true"}});
+    b.write("t", {"0"});
+    client::TransactionalProducer producers[]{{b.at, {"first", 15_min}},
+                                              {b.at, {"second", 15_min}}};
+    for (client::TransactionalProducer& producer : producers) {
+      ASSERT_TRUE(producer.init(b.task, b.in()) && producer.begin());
+      ASSERT_TRUE(producer.send(b.task, "t", 0, {"k", "open"}).value().wait(b.task));
+      EXPECT_TRUE(b.back_up().is_whole);
+    }
+    ASSERT_TRUE(producers[0].abort(b.task, b.in()));
+    b.write("t", {"1"});
+    EXPECT_TRUE(b.back_up().is_whole);
+    b.restore({.topics = "t", .prefix = "old."});
+    EXPECT_THAT(b.read("old.t"), ElementsAre("0", "1"));
+    for (client::TransactionalProducer& producer : producers) producer.close(b.task);
+  });
+}
+
 TEST_F(WaysBack, ATopicIsWholeAlthoughAnotherHasStoppedItsUploads) {
   on([](const Bench& b) {
     b.create("good");

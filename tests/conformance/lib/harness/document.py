@@ -79,7 +79,7 @@ TAIL = """
 
     ./dev conformance --all --write-docs
 
-This command fetches each client at the version above, installs the Debian packages that are missing, runs
+This command fetches each client at the version above, installs missing Debian packages, runs
 all tests and rewrites this page. It takes up to 50 minutes on two cores. A client that cannot be
 fetched or built fails the run. `tests/conformance/run --against BOOTSTRAP --clients ...` tests
 brokers that are already running, such as Apache Kafka's.

@@ -50,6 +50,10 @@ else()
     -Wno-subobject-linkage)
   # A batch outgrows the default heap at once, and g++ then collects garbage again and again.
   target_compile_options(taffrail_flags INTERFACE --param=ggc-min-heapsize=1310720)
+  # From g++ 13 on only -O2 implies this, so batches at other levels could not use the precompiled headers.
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    target_compile_options(taffrail_flags INTERFACE -munroll-only-small-loops)
+  endif()
 endif()
 if(TAFFRAIL_SANITIZE)
   target_compile_options(taffrail_flags INTERFACE -fsanitize=${TAFFRAIL_SANITIZE} -fno-sanitize-recover=all -DTAFFRAIL_SANITIZED=1)

@@ -50,9 +50,9 @@ else()
     -Wno-subobject-linkage)
   # A batch outgrows the default heap at once, and g++ then collects garbage again and again.
   target_compile_options(taffrail_flags INTERFACE --param=ggc-min-heapsize=1310720)
-  # From g++ 13 on only -O2 implies this, so batches at other levels could not use the precompiled headers.
+  # From g++ 13 on only -O2 implies these, so batches at other levels could not use the precompiled headers.
   if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-    target_compile_options(taffrail_flags INTERFACE -munroll-only-small-loops)
+    target_compile_options(taffrail_flags INTERFACE -munroll-only-small-loops -mvzeroupper)
   endif()
 endif()
 if(TAFFRAIL_SANITIZE)

@@ -2,9 +2,9 @@
 # Method: kcat is the application. Tests that must fail run in a pytest of their own.
 
 import os
-import select
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -125,6 +125,14 @@ def test_a_wrong_option_is_named(pytester: pytest.Pytester, options: str, messag
     result.stdout.fnmatch_lines([message])
 
 
+def is_running(pid: int) -> bool:
+    """Some builds of Python lack os.pidfd_open."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
 @pytest.mark.parametrize("kind", ["SimulatedCluster", "LocalCluster"])
 def test_a_cluster_ends_when_its_owner_is_killed(kind: str, tmp_path: Path) -> None:
     code = f"import pathlib, taffrail.testing as t; c = t.{kind}(pathlib.Path())\n"
@@ -133,10 +141,13 @@ def test_a_cluster_ends_when_its_owner_is_killed(kind: str, tmp_path: Path) -> N
         [sys.executable, "-c", code], cwd=tmp_path, stdin=subprocess.PIPE, stdout=subprocess.PIPE
     ) as owner:
         assert owner.stdout
-        cluster = os.pidfd_open(int(owner.stdout.readline()))
+        cluster = int(owner.stdout.readline())
+        assert is_running(cluster)
         owner.kill()
-    assert select.select([cluster], [], [], 60)[0]
-    os.close(cluster)
+    deadline = time.monotonic() + 60
+    while is_running(cluster):
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
 
 
 def test_the_examples_of_the_manual_pass(pytester: pytest.Pytester) -> None:

@@ -1,6 +1,7 @@
 // The objects below one prefix of an S3 bucket. Keys are relative to that prefix.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -39,6 +40,29 @@ class Bucket {
   virtual Result<Page> list(Task& task, const std::string& prefix, bool by_folder,
                             const std::string& token, Instant deadline) = 0;
   virtual Result<> remove(Task& task, const std::string& key, Instant deadline) = 0;
+
+  /// Visits each page of a listing, and any of them may be empty. `deadline` is asked for each
+  /// page. A visit ends the listing by clearing Page::next.
+  Result<> list_all(Task& task, const std::string& prefix, bool by_folder,
+                    const std::function<Instant()>& deadline,
+                    const std::function<Result<>(Page&)>& visit) {
+    Page page;
+    do {
+      page = TRY(list(task, prefix, by_folder, page.next, deadline()));
+      TRY(visit(page));
+    } while (!page.next.empty());
+    return {};
+  }
+  /// The keys that begin with `prefix`.
+  Result<std::vector<std::string>> keys(Task& task, const std::string& prefix,
+                                        const std::function<Instant()>& deadline) {
+    std::vector<std::string> all;
+    TRY(list_all(task, prefix, /*by_folder=*/false, deadline, [&](Page& page) -> Result<> {
+      for (Listed& one : page.objects) all.push_back(std::move(one.key));
+      return {};
+    }));
+    return all;
+  }
 };
 
 }  // namespace taffrail::s3

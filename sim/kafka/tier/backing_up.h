@@ -58,6 +58,7 @@ class BackingUp : public Procedure {
   Result<RestoreRecord> plan_restore(Site from, Site to, bool is_whole);
   Result<> restore_drawn(int64_t amount);
   Result<> carry_out(Site site, const RestoreRecord& what);
+  RestoreRecord plan_copy(const Backup& backup, const PartitionKey& key);
   /// Restores the topic of one partition at the primary, and returns the copy.
   Result<PartitionKey> restore_one(const Backup& backup, const PartitionKey& key);
   /// The same with a verification first, which may miss only the records of the object at `path`.
@@ -77,7 +78,18 @@ class BackingUp : public Procedure {
   Result<> check_rest(const Backup& backup);
 
   // mishaps.cc
+  /// A stored object as it was before spoil() changed it.
+  struct Spoiled {
+    std::string path;
+    ObjectStore::Object intact;
+  };
+  /// Hides one of the stored objects among `paths`, or changes a byte of it. The judge's copy stays
+  /// intact, because put_back() follows.
+  std::optional<Spoiled> spoil(std::vector<std::string> paths, bool hides);
+  void put_back(const Spoiled& object);
   Result<> await_sound_objects(const std::string& topic);
+  /// Takes a whole backup that is kept for a restore.
+  Result<Backup*> lend_backup();
   /// Deletes the partition's topic, restores it, and backs the copy up.
   Result<PartitionKey> replace_by_copy(const PartitionKey& key);
   Result<> recover_log(const PartitionKey& key, uint64_t line);

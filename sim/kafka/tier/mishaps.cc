@@ -75,8 +75,24 @@ Result<> BackingUp::make_mistakes() {
   return {};
 }
 
-// The judge's copy stays intact, as the object is put back. Amount 0 changes a byte of an object, 1
-// hides an object, and 2 changes a byte of a backup.
+std::optional<BackingUp::Spoiled> BackingUp::spoil(std::vector<std::string> paths, bool hides) {
+  auto& objects = sites_.store().objects;
+  std::erase_if(paths, [&](const std::string& path) { return !objects.contains(path); });
+  if (paths.empty()) return std::nullopt;
+  const std::string path = paths[c_.draws.draw(paths.size(), "which object")];
+  const ObjectStore::Object intact = objects.at(path);
+  objects[path].bytes[c_.draws.draw(intact.bytes.size(), "which byte")] ^= 1;
+  if (hides) objects.erase(path);
+  note_fault(sites_.world, sites_.store().machine(), step_,
+             (hides ? "loses the object " : "damages the object ") + path);
+  return Spoiled{path, intact};
+}
+
+void BackingUp::put_back(const Spoiled& object) {
+  if (judge_.holds(object.path)) sites_.store().objects[object.path] = object.intact;
+}
+
+// Amount 0 changes a byte of an object, 1 hides an object, and 2 changes a byte of a backup.
 Result<> BackingUp::damage() {
   const Topic& chosen = *TRY(choose(c_.draws.hits(1, 4, "the table") ? kTable : kOrders));
   const std::string& topic = chosen.name;
@@ -87,12 +103,9 @@ Result<> BackingUp::damage() {
   for (const auto& [path, object] : objects)
     if (step_.amount == 2 && path.starts_with(name_of(at_)) && path.contains("/backups/"))
       paths.push_back(path);
-  std::erase_if(paths, [&](const std::string& path) { return !objects.contains(path); });
-  if (paths.empty()) return {};
-  const std::string path = paths[c_.draws.draw(paths.size(), "which object")];
-  const ObjectStore::Object intact = objects.at(path);
-  objects[path].bytes[c_.draws.draw(intact.bytes.size(), "which byte")] ^= 1;
-  if (step_.amount == 1) objects.erase(path);
+  const std::optional<Spoiled> spoiled = spoil(std::move(paths), /*hides=*/step_.amount == 1);
+  if (!spoiled) return {};
+  const auto& [path, intact] = *spoiled;
   if (c_.draws.hits(1, 2, "a restart")) TRY(sites_.outside(c_, [this] { sites_.restart(at_); }));
   TRY(c_.sleep(step_.duration));
   (void)programs_.read_all(c_, key, /*committed=*/true);
@@ -105,7 +118,7 @@ Result<> BackingUp::damage() {
       object(violated(kSameAnswers, "a verification misses the damage of {}", path));
   }
   TRY(inspect());
-  if (judge_.holds(path)) objects[path] = intact;
+  put_back(*spoiled);
   return await_sound_objects(topic);
 }
 
@@ -138,14 +151,19 @@ Result<> BackingUp::misdirect() {
   return sites_.outside(c_, turn);
 }
 
-Result<PartitionKey> BackingUp::replace_by_copy(const PartitionKey& key) {
-  Backup* source = nullptr;
+Result<Backup*> BackingUp::lend_backup() {
+  Backup* backup = nullptr;
   TRY(insist("keep a backup", [&]() -> Result<> {
     (void)tend();
-    source = TRY(back_up(/*keeps=*/true));
-    source->is_lent = true;
-    return require(!source->is_unwanted);
+    backup = TRY(back_up(/*keeps=*/true));
+    backup->is_lent = true;
+    return require(!backup->is_unwanted);
   }));
+  return backup;
+}
+
+Result<PartitionKey> BackingUp::replace_by_copy(const PartitionKey& key) {
+  const Backup* source = TRY(lend_backup());
   TRY(remove(history_.topics[key.topic]));
   const PartitionKey copy = TRY(restore_one(*source, key));
   if (c_.draws.hits(1, 2, "new records")) TRY(write(copy, 2));
@@ -216,26 +234,13 @@ Result<> BackingUp::recover_log(const PartitionKey& key, uint64_t line) {
 // afterwards.
 Result<> BackingUp::lose_object() {
   const PartitionKey orders{TRY(use(at_, kOrders))->id, 0};
-  Backup* backup = nullptr;
-  TRY(insist("keep a backup", [&]() -> Result<> {
-    (void)tend();
-    backup = TRY(back_up(/*keeps=*/true));
-    backup->is_lent = true;
-    return require(!backup->is_unwanted);
-  }));
+  const Backup* backup = TRY(lend_backup());
   const Topic* topic = history_.find(at_, step_.amount == 0 ? kOffsetsTopic : kOrders);
   if (topic == nullptr || backup->find(orders) == nullptr) return {};
-  auto& objects = sites_.store().objects;
-  std::vector<std::string> paths = judge_.paths_of({topic->id, 0});
-  std::erase_if(paths, [&](const std::string& path) { return !objects.contains(path); });
-  if (paths.empty()) return {};
-  const std::string path = paths[c_.draws.draw(paths.size(), "which object")];
-  const ObjectStore::Object intact = objects.at(path);
-  objects[path].bytes[c_.draws.draw(intact.bytes.size(), "which byte")] ^= 1;
-  if (step_.amount != 2) objects.erase(path);
-  note_fault(sites_.world, sites_.store().machine(), step_, "loses the object " + path);
-  const Result<> restored = restore_rest(*backup, orders, path);
-  if (judge_.holds(path)) objects[path] = intact;
+  const auto spoiled = spoil(judge_.paths_of({topic->id, 0}), /*hides=*/step_.amount != 2);
+  if (!spoiled) return {};
+  const Result<> restored = restore_rest(*backup, orders, spoiled->path);
+  put_back(*spoiled);
   TRY(restored);
   return await_sound_objects(topic->name);
 }

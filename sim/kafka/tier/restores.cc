@@ -61,25 +61,24 @@ Result<> BackingUp::carry_out(Site site, const RestoreRecord& what) {
   return {};
 }
 
-Result<PartitionKey> BackingUp::restore_one(const Backup& backup, const PartitionKey& key) {
+RestoreRecord BackingUp::plan_copy(const Backup& backup, const PartitionKey& key) {
   const int32_t number = ++desk_.names;
-  const RestoreRecord what{.id = fmt::format("{:016x}", number),
-                           .archive = backup.record.archive,
-                           .backup = backup.record.id,
-                           .topics = history_.topics[key.topic].name,
-                           .prefix = fmt::format("old{}.", number)};
+  return {.id = fmt::format("{:016x}", number),
+          .archive = backup.record.archive,
+          .backup = backup.record.id,
+          .topics = history_.topics[key.topic].name,
+          .prefix = fmt::format("old{}.", number)};
+}
+
+Result<PartitionKey> BackingUp::restore_one(const Backup& backup, const PartitionKey& key) {
+  const RestoreRecord what = plan_copy(backup, key);
   TRY(carry_out(at_, what));
   return PartitionKey{history_.find(at_, what.prefix + what.topics)->id, 0};
 }
 
 Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
                                  const std::string& path) {
-  const int32_t number = ++desk_.names;
-  RestoreRecord what{.id = fmt::format("{:016x}", number),
-                     .archive = backup.record.archive,
-                     .backup = backup.record.id,
-                     .topics = history_.topics[key.topic].name,
-                     .prefix = fmt::format("rest{}.", number)};
+  RestoreRecord what = plan_copy(backup, key);
   const TierPartition& entry = *backup.find(key);
   const TierRow lost = judge_.row_at(path);
   const bool is_own = path.contains(tier::folder_of("", key));

@@ -10,7 +10,6 @@
 
 #include "api/mirrors.h"
 #include "base/internal_topics.h"
-#include "base/text/numbers.h"
 #include "controller/configs/config_layers.h"
 #include "controller/configs/deletion_settings.h"
 #include "controller/configs/features.h"
@@ -194,12 +193,14 @@ class Cut {
     flaws_.emplace(key, why);
   }
   /// `place` is the subject of a finding.
-  void lacks_at(std::string_view place, const std::string& why) {
-    const size_t dash = place.rfind('-');
-    const TopicRecord* topic = steward_.image().find_topic(place.substr(0, dash));
-    const std::optional<int32_t> partition = parse_number<int32_t>(place.substr(dash + 1));
-    if (topic == nullptr || !partition) return lacks(fmt::format("{}: {}", place, why));
-    lacks_in({topic->id, *partition}, why);
+  void lacks_at(const std::string& place, const std::string& why) {
+    if (places_.empty())
+      for (const auto& [id, size] : members_)
+        for (PartitionKey key{id, 0}; std::cmp_less(key.partition, size); ++key.partition)
+          places_[steward_.place_of(key)] = key;
+    if (const auto found = places_.find(place); found != places_.end())
+      return lacks_in(found->second, why);
+    lacks(fmt::format("{}: {}", place, why));
   }
   void lacks_objects(const std::vector<TierFinding>& damage) {
     for (const TierFinding& one : damage)
@@ -345,6 +346,7 @@ class Cut {
   Reports entries_;
   std::string flaw_;  ///< The first reason why the backup is partial.
   std::map<PartitionKey, std::string> flaws_;
+  std::map<std::string, PartitionKey> places_;  ///< The members, once a finding has named one.
   bool is_whole_elsewhere_ = true;
   bool has_failed_ = false;
 };

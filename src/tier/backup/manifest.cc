@@ -156,13 +156,8 @@ Result<std::vector<std::string>> read_purged(Task& task, s3::Bucket& bucket,
                                              const std::string& archive, const std::string& backup,
                                              Instant deadline) {
   const std::string folder = purged_folder(archive) + backup + "/";
-  std::vector<std::string> purged;
-  s3::Page page;
-  do {
-    page = TRY(bucket.list(task, folder, /*by_folder=*/false, page.next, deadline));
-    for (const s3::Listed& one : page.objects)
-      if (one.key.starts_with(folder)) purged.push_back(one.key.substr(folder.size()));
-  } while (!page.next.empty());
+  std::vector<std::string> purged = TRY(bucket.keys(task, folder, [&] { return deadline; }));
+  for (std::string& key : purged) key.erase(0, folder.size());
   return purged;
 }
 

@@ -60,11 +60,13 @@ Result<> remove_folder(Task& task, const Steward& steward, const std::string& fo
 }
 
 Result<bool> has_keys(Task& task, const Steward& steward, const std::string& prefix) {
-  s3::Page page;
-  do {
-    page = TRY(steward.bucket->list(task, prefix, /*by_folder=*/false, page.next, steward.soon()));
-  } while (page.objects.empty() && !page.next.empty());
-  return !page.objects.empty();
+  bool has_any = false;
+  TRY(steward.list(task, prefix, /*by_folder=*/false, [&](s3::Page& page) -> Result<> {
+    has_any = !page.objects.empty();
+    if (has_any) page.next.clear();
+    return {};
+  }));
+  return has_any;
 }
 
 Result<Permission> obtain_permission(Task& task, const Steward& steward) {

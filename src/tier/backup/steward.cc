@@ -105,12 +105,7 @@ Reports Steward::ask_confirmed(Task& task, const std::set<TopicId>& topics) cons
 
 Result<> Steward::list(Task& task, const std::string& prefix, bool by_folder,
                        const std::function<Result<>(s3::Page&)>& visit) const {
-  s3::Page page;
-  do {
-    page = TRY(bucket->list(task, prefix, by_folder, page.next, soon()));
-    TRY(visit(page));
-  } while (!page.next.empty());
-  return {};
+  return bucket->list_all(task, prefix, by_folder, [this] { return soon(); }, visit);
 }
 
 Result<std::map<std::string, WallTime>> Steward::list_ids(Task& task,

@@ -27,18 +27,6 @@ std::string bucket_address(const auto& place) {
   return fmt::format("{} at {}", bare(place.url), bare(place.endpoint));
 }
 
-// Any page may be empty.
-Result<size_t> count_objects(Task& task, s3::Bucket& bucket, const std::string& prefix,
-                             Instant deadline) {
-  size_t count = 0;
-  s3::Page page;
-  do {
-    page = TRY(bucket.list(task, prefix, /*by_folder=*/false, page.next, deadline));
-    count += page.objects.size();
-  } while (!page.next.empty());
-  return count;
-}
-
 class ShardBuckets final : public Buckets {
  public:
   explicit ShardBuckets(Shard& shard) : shard_(shard), broker_(shard.broker()) {}
@@ -203,9 +191,9 @@ class ShardBuckets final : public Buckets {
     const std::string key = "probe-" + random_name();
     TRY(client->put(task, key, Slice(key), deadline));
     Result<s3::Part> read = client->get(task, key, std::nullopt, key.size() - 1, deadline);
-    Result<size_t> listed = count_objects(task, *client, key, deadline);
+    auto listed = client->keys(task, key, [&] { return deadline; });
     Result<> removed = client->remove(task, key, deadline);
-    if (TRY(read).bytes != Slice(key.substr(1)) || TRY(listed) != 1)
+    if (TRY(read).bytes != Slice(key.substr(1)) || TRY(listed).size() != 1)
       return fail(Errc::kCorrupt, "the store does not show an object that it has just accepted");
     TRY(removed);
     const Result<s3::Part> absent = client->get(task, key + "-absent", std::nullopt, 1, deadline);

@@ -144,13 +144,9 @@ class BackupReader::Finder {
     std::string prefix = folder_of(backup_.archive_, of_.key) + name_of(of_.line, of_.newest);
     prefix.resize(prefix.find('-', prefix.rfind('/')));
     std::vector<ObjectId> ids;
-    s3::Page page;
-    do {
-      const Instant deadline = backup_.shard_.broker().runtime().now() + kStepTime;
-      page = TRY(bucket->list(task_, prefix, /*by_folder=*/false, page.next, deadline));
-      for (const s3::Listed& one : page.objects)
-        if (const auto key = parse_key(one.key); key && !is_tail(key->id)) ids.push_back(key->id);
-    } while (!page.next.empty());
+    const auto soon = [this] { return backup_.shard_.broker().runtime().now() + kStepTime; };
+    for (const std::string& name : TRY(bucket->keys(task_, prefix, soon)))
+      if (const auto key = parse_key(name); key && !is_tail(key->id)) ids.push_back(key->id);
     std::ranges::stable_sort(ids, {}, &ObjectId::end);
     listed_ = std::move(ids);
     return {};

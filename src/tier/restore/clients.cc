@@ -199,7 +199,7 @@ Result<> Steps::add_group_configs(Task& task, const std::vector<SetGroupConfigs>
 
 Result<> Steps::read_groups(Task& task, const BackupReader& backup,
                             const std::vector<MirrorTopic>& topics) {
-  if (groups_ != nullptr) return {};
+  if (saved_groups != nullptr) return {};
   std::map<std::string, TopicId> old_ids;
   for (const TierTopic& topic : backup.manifest().topics) old_ids[topic.name] = topic.id;
   std::vector<const TierPartition*> tables;
@@ -222,7 +222,7 @@ Result<> Steps::read_groups(Task& task, const BackupReader& backup,
   };
   TRY(for_each_at_once(task, broker_.runtime(), "tier/groups", std::span(tables),
                        kGroupTablesAtOnce, read, BegunWork::kIsCancelled));
-  groups_ = std::make_shared<const SavedGroups>(std::move(saved));
+  saved_groups = std::make_shared<const SavedGroups>(std::move(saved));
   return {};
 }
 
@@ -231,7 +231,7 @@ Result<> Steps::add_offsets(Task& task, const BackupReader& backup,
   TRY(read_groups(task, backup, topics));
   std::set<TopicId> ids;
   for (const MirrorTopic& topic : topics) ids.insert(topic.id);
-  for (std::vector<MirrorOffset> offsets : groups_->offsets) {
+  for (std::vector<MirrorOffset> offsets : saved_groups->offsets) {
     // A topic may have been deleted since an earlier attempt.
     std::erase_if(offsets, [&](const MirrorOffset& one) { return !ids.contains(one.key.topic); });
     TRY(commit(task, std::move(offsets)));
@@ -247,7 +247,7 @@ Result<> Steps::add_queues(Task& task, const BackupReader& backup,
   // I-O3: a queue in a new partition, or in an awaited topic, may still have been opening at the
   // cut. It owes all the records there, whatever share.auto.offset.reset says.
   TRY(read_groups(task, backup, topics));
-  for (const auto& [name, queues] : groups_->queues)
+  for (const auto& [name, queues] : saved_groups->queues)
     for (const MirrorTopic& topic : topics) {
       const TopicId& id = topic.mirror.source_id;
       const bool is_awaited = queues.awaits({id, topic.mirror.source_topic, topic.partitions});

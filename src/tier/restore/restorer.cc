@@ -113,8 +113,7 @@ class Restorer final : public Part {
     if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
     RestoreRecord what{"verification", given.source, given.archive, given.backup, given.topics};
     const auto backup = TRY(open_anew(task, what));
-    if (Work unused; request.partitions.empty())
-      return Steps(shard_, *term, what, unused.groups).rehearse(task, *backup);
+    if (request.partitions.empty()) return Steps(shard_, *term, what).rehearse(task, *backup);
     return verify_partitions(task, runtime(), *backup, request.partitions, deadline);
   }
 
@@ -137,8 +136,7 @@ class Restorer final : public Part {
     if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
     std::ranges::copy(gaps_in(given), std::back_inserter(what.purged));
     const auto backup = TRY(open_anew(task, what));
-    Work unused;
-    Steps steps(shard_, *term, what, unused.groups);
+    Steps steps(shard_, *term, what);
     TierReply reply = TRY(steps.preview(task, *backup));
     if (!is_dry_run) TRY(steps.begin(task));
     return reply;
@@ -189,10 +187,13 @@ class Restorer final : public Part {
   Result<> lead(Task& task, const RestoreRecord& record, Work& work) {
     const std::optional<Term> term = mirror::rounds::leading_term(broker_);
     if (!term) return {};
-    Steps steps(shard_, *term, record, work.groups);
+    Steps steps(shard_, *term, record);
     if (!TRY(steps.review(task))) return {};
     const auto backup = TRY(backup_of(task, record, work));
-    work.waits_for = TRY(steps.advance(task, *backup));
+    steps.saved_groups = work.groups;
+    Result<std::string> awaited = steps.advance(task, *backup);
+    work.groups = steps.saved_groups;
+    work.waits_for = TRY(std::move(awaited));
     return {};
   }
 

@@ -83,10 +83,8 @@ std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std:
   return topics;
 }
 
-Steps::Steps(Shard& shard, Term term, const RestoreRecord& record,
-             std::shared_ptr<const SavedGroups>& groups)
-    : groups_(groups),
-      shard_(shard),
+Steps::Steps(Shard& shard, Term term, const RestoreRecord& record)
+    : shard_(shard),
       broker_(shard.broker()),
       term_(term),
       record_(record),

@@ -26,9 +26,7 @@ struct SavedGroups;
 /// One attempt. The arguments outlive it. Errors: kInvalid or kExists if the cluster refuses.
 class Steps {
  public:
-  /// `groups` is null at first, and keeps what an attempt has read for the later ones.
-  Steps(Shard& shard, Term term, const RestoreRecord& record,
-        std::shared_ptr<const SavedGroups>& groups);
+  Steps(Shard& shard, Term term, const RestoreRecord& record);
 
   /// Checks that the restore can begin, and lists its topics. Errors: also kNotFound.
   Result<TierReply> preview(Task& task, const BackupReader& backup);
@@ -42,6 +40,9 @@ class Steps {
   /// Ends a restore that cannot go on, or forgets one that has ended. It reads no bucket.
   /// Returns whether the restore goes on.
   Result<bool> review(Task& task);
+
+  /// advance() reads it if it is null. The caller hands it on to the next attempt.
+  std::shared_ptr<const SavedGroups> saved_groups;
 
  private:
   const ClusterImage& image() const { return broker_.controller().image(); }
@@ -77,7 +78,6 @@ class Steps {
   /// A refusal becomes a remark. Errors: kUnavailable.
   Result<> commit(Task& task, std::vector<MirrorOffset> offsets);
 
-  std::shared_ptr<const SavedGroups>& groups_;
   Shard& shard_;
   BrokerContext& broker_;
   const Term term_;

@@ -24,6 +24,7 @@ constexpr ByteCount kXmlBytesMax = 4_MiB;
 // timeout doubles the sum.
 constexpr Duration kAttemptTime = 3_s;
 constexpr int kFailuresOfTrouble = 3;
+constexpr const char* kEncryptionHeader = "x-amz-server-side-encryption";
 
 bool is_digest_error(std::string_view code) {
   return code == "BadDigest" || code == "InvalidDigest" || code == "XAmzContentChecksumMismatch";
@@ -46,7 +47,8 @@ struct Call {
   std::function<Result<>(const http::Response&, const Slice& body)> take = nullptr;
   bool expects_digest_error = false;
 
-  std::string code = {};  ///< The store's code for the error of the last attempt.
+  std::string code = {};        ///< The store's code for the error of the last attempt.
+  std::string encryption = {};  ///< What the last response has confirmed.
   bool has_renewed = false;
   int64_t time_factor = 1;
 };
@@ -58,8 +60,17 @@ class HttpBucket final : public Client {
 
   Result<> put(Task& task, const std::string& key, Slice bytes, Instant deadline) override {
     const std::string kind = TRY(checksum(task, deadline));
-    Call call{"PUT", key, {}, {checksum_header(task, kind, bytes)}, bytes};
-    return perform(task, call, deadline);
+    Call call = upload(key, bytes, checksum_header(task, kind, bytes));
+    const Result<> done = perform(task, call, deadline);
+    if (done || done.error().code != Errc::kRefused) return done;
+    // A store that writes no name twice also refuses the repetition of a PUT whose reply was lost.
+    const size_t compared = std::min<size_t>(bytes.size(), 4_KiB);
+    const Result<Part> stored = get(task, key, std::nullopt, compared, deadline);
+    if (stored && stored->object_bytes == bytes.size() &&
+        stored->bytes == bytes.sub(bytes.size() - compared, compared))
+      return {};
+    trouble_ = done.error().message;
+    return done;
   }
 
   Result<Part> get(Task& task, const std::string& key, std::optional<ByteCount> from,
@@ -159,14 +170,32 @@ class HttpBucket final : public Client {
     return header;
   }
 
+  Call upload(std::string key, Slice bytes, http::Header sum) const {
+    Call call{"PUT", std::move(key), {}, {std::move(sum)}, std::move(bytes)};
+    if (!options_.encryption.empty())
+      call.headers.push_back({kEncryptionHeader, options_.encryption});
+    if (!options_.encryption_key.empty())
+      call.headers.push_back(
+          {std::string(kEncryptionHeader) + "-aws-kms-key-id", options_.encryption_key});
+    return call;
+  }
+
   // Some stores refuse to write a name twice, or twice within a second.
   std::string next_probe() { return probe_ + std::to_string(++probes_); }
 
   Result<bool> is_enforced(Task& task, std::string_view kind, Instant deadline) {
     const Slice bytes(probe_);
-    Call right{"PUT", next_probe(), {}, {checksum_header(task, kind, bytes)}, bytes};
+    const std::string name = next_probe();
+    Call right = upload(name, bytes, checksum_header(task, kind, bytes));
     TRY(perform(task, right, deadline));
-    Call wrong{"PUT", next_probe(), {}, {checksum_header(task, kind, bytes.sub(0, 1))}, bytes};
+    if (!options_.encryption.empty() && right.encryption != options_.encryption) {
+      (void)remove(task, name, deadline);
+      trouble_ = fmt::format("{} does not confirm that it encrypts objects with {}",
+                             options_.endpoint, options_.encryption);
+      return fail(Errc::kUnsupported, trouble_);
+    }
+    const std::string other = next_probe();
+    Call wrong = upload(other, bytes, checksum_header(task, kind, bytes.sub(0, 1)));
     wrong.expects_digest_error = true;
     TRY(perform(task, wrong, deadline));
     return is_digest_error(wrong.code);
@@ -246,6 +275,7 @@ class HttpBucket final : public Client {
         client->ask(task, signed_request(call, keys), call.body, time_for(call.body.size()));
     if (!head) return broken(head.error());
     const bool is_success = head->status / 100 == 2;
+    call.encryption = head->header(kEncryptionHeader).value_or("");
     const ByteCount most = is_success ? call.response_bytes_max : kXmlBytesMax;
     const Result<Slice> body = read_body(task, *client, *head, most, runtime_, time_for(0),
                                          kAttemptTime * call.time_factor);

@@ -49,6 +49,10 @@ Result<Location> locate(const Options& options) {
     return fail(Errc::kInvalid, "path_style must be true if the endpoint is an IP address");
   if (!options.path_style) host.insert(0, bucket + ".");
   TRY(check_credential_options(options));
+  if (!options.encryption_key.empty() && !options.encryption.starts_with("aws:kms"))
+    return fail(Errc::kInvalid, "encryption_key has no effect without encryption = \"aws:kms\"");
+  if (!options.encryption_key.empty() && !is_alphanumeric(options.encryption_key, ":/_.-"))
+    return fail(Errc::kInvalid, "encryption_key must be the id, the alias or the ARN of a key");
   if (!options.trusted_file.empty() && !server->https &&
       !lower_case(options.credentials_url).starts_with("https:"))
     return fail(Errc::kInvalid, "trusted_file has no effect without an https address");

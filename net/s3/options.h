@@ -18,6 +18,8 @@ struct Options {
   std::string credentials_url = {};
   std::string role = {};
   std::string trusted_file = {};
+  std::string encryption = {};  ///< The server-side encryption that each PUT asks for, if any.
+  std::string encryption_key = {};
   /// An empty path stands for the system's certificate authorities.
   std::function<Result<std::string>(Task&, const std::string& path)> read_file = nullptr;
   std::function<WallTime()> now = nullptr;  ///< Null: the runtime's clock.

@@ -92,6 +92,8 @@ struct TierConfig {
   std::string credentials_url = {};
   std::string role = {};  ///< The role that a web identity assumes.
   std::string trusted_file = {};
+  std::string encryption = "bucket";  ///< Or the value of the header x-amz-server-side-encryption.
+  std::string encryption_key = {};
   ByteCount memory = 128_MiB;  ///< For each shard, on demand.
 
   // These are not settings. Simulations lower them.

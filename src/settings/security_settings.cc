@@ -408,6 +408,13 @@ std::vector<NodeSetting> tier_settings() {
       one_text({"tier.trusted_file"}, FIELD_OF(tier.trusted_file),
                "A PEM file with the certificate authorities for tier.endpoint and "
                "tier.credentials_url. By default the system's authorities are used."),
+      one_text({"tier.encryption"}, FIELD_OF(tier.encryption),
+               "The server-side encryption that each upload asks for. With bucket it asks for "
+               "none, so the bucket's default applies.",
+               {"bucket", "AES256", "aws:kms", "aws:kms:dsse"}),
+      one_text({"tier.encryption_key"}, FIELD_OF(tier.encryption_key),
+               "The id, alias or ARN of the KMS key that each upload names. By default the "
+               "service chooses the key."),
       size_bytes({"tier.memory_bytes"}, 4 << 20, int64_t{1} << 46, FIELD(tier.memory),
                  "Memory that each shard may use for the bucket, half for uploads and half for "
                  "reads. It is allocated on demand. A cgroup's limit may lower the default."),

@@ -398,6 +398,27 @@ TEST_F(WaysBack, TheCheckTriesWhatStoresDoDifferently) {
   EXPECT_THAT(check(), HasSubstr("missing object"));
 }
 
+TEST(Encryption, IsAskedForInEachUploadAndMustBeConfirmed) {
+  const auto check = [](const char* demanded, const char* asked) {
+    sim::ClusterOptions options = tiny_objects(1);
+    options.config.tier.encryption = asked;
+    if (asked == std::string("aws:kms")) options.config.tier.encryption_key = "alias/logs";
+    Site site(1, options);
+    site.store.encryption = demanded;
+    TierFinding found;
+    site.run([&](Task& task, client::Cluster& at) {
+      const Bench b{task, at};
+      found = admin::ask_tiers(task, at, {TierRequest::Action::kCheck}, b.in())->findings.at(0);
+      if (!found.is_problem) EXPECT_TRUE(b.back_up().is_whole);
+    });
+    return found.is_problem ? found.text : "";
+  };
+  EXPECT_EQ(check("AES256", "AES256"), "");
+  EXPECT_EQ(check("aws:kms", "aws:kms"), "");
+  EXPECT_THAT(check("aws:kms", "bucket"), HasSubstr("AccessDenied"));
+  EXPECT_THAT(check("", "AES256"), HasSubstr("does not confirm"));
+}
+
 // Objects and blocks have their real sizes.
 struct ColdHistory : WaysBack {
   ColdHistory() : WaysBack({.brokers = 1, .config = {}}) {}

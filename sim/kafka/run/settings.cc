@@ -477,6 +477,9 @@ constexpr RunSetting kRunSettings[] = {
     word_setting("tier.credentials", kKeySourceWords, has_store)
         .means("The node setting of that name."),
     switch_setting("tier.md5", has_store).means("The store ignores CRC-32C checksums."),
+    switch_setting("tier.encryption", has_store)
+        .means("The store refuses each upload that does not ask for server-side encryption."),
+    switch_setting("tier.write_once", has_store).means("The store writes no name twice."),
     switch_setting("tier.queue", has_tiers).means("A slow worker takes jobs from `orders`."),
     switch_setting("tier.open_transaction", has_tiers)
         .means("After the heal, a transaction stays open while a backup is taken."),

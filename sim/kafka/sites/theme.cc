@@ -113,7 +113,8 @@ void SiteDraws::draw_store() {
   s.stated["tier.page_keys"] = one_of({3, 10, 1'000, 1'000});
   if (one_in(4)) s.stated["tier.memory_bytes"] = one_of({2'000, 16'000});
   if (one_in(4)) s.stated["tier.credentials"] = one_of({1, 2, 3});
-  s.stated["tier.md5"] = one_in(5);
+  for (const char* habit : {"tier.md5", "tier.encryption", "tier.write_once"})
+    s.stated[habit] = one_in(5);
   if (!has_backups(s)) return;
   s.stated["tier.interval"] = ms(200, 700).ns;
   s.stated["tier.local_bytes"] = one_of({0, 1, 1, 1'000});

@@ -119,6 +119,8 @@ void TwoSites::add_store() {
   history.readers.push_back(bucket.get());
   store_->page_keys = settings.get<size_t>("tier.page_keys");
   if (settings.on("tier.md5")) store_->checks = ObjectStore::Checks::kMd5;
+  if (settings.on("tier.encryption")) store_->encryption = "aws:kms";
+  store_->refuses_overwrites = settings.on("tier.write_once");
   store_->on_put = std::bind_front(&BucketJudge::see_put, bucket.get());
   store_->on_delete = std::bind_front(&BucketJudge::see_delete, bucket.get());
   for (const Site site : {kEast, kWest}) {
@@ -127,6 +129,7 @@ void TwoSites::add_store() {
     tier.object_bytes = settings.get<uint64_t>("tier.object_bytes");
     tier.block_bytes = settings.get<uint64_t>("tier.block_bytes");
     tier.fold_rows = 2;
+    if (!store_->encryption.empty()) tier.encryption = store_->encryption;
     tier.removal_interval = settings.time("tier.interval") * 2;
     if (settings.on("tier.memory_bytes")) tier.memory = settings.get<uint64_t>("tier.memory_bytes");
     store_->equip(equipped_[site],

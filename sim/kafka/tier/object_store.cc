@@ -19,6 +19,7 @@ namespace {
 
 constexpr uint16_t kStorePort = 9000;
 constexpr const char* kStoreRegion = "sim-1";
+constexpr const char* kEncryption = "x-amz-server-side-encryption";
 
 http::Response store_error(int status, std::string_view code, std::string_view more = {}) {
   return {status,
@@ -60,7 +61,8 @@ std::optional<http::Response> refuse_store_login(const http::Request& request, W
   const WallTime time = parse_rfc3339(stamp).value_or(WallTime());
   const std::string user = request.authorization.contains("=writer/") ? "writer" : "reader";
   http::Request same{request.method, request.path, {}, {}, request.query};
-  for (const char* name : {"host", "range", "content-md5", "x-amz-checksum-crc32c"})
+  for (const char* name : {"host", "range", "content-md5", "x-amz-checksum-crc32c",
+                           kEncryption, "x-amz-server-side-encryption-aws-kms-key-id"})
     if (const auto value = request.header(name))
       same.headers.push_back({name, std::string(*value)});
   const std::string token(request.header("x-amz-security-token").value_or(""));
@@ -192,6 +194,9 @@ struct ObjectStore::State {
     if (is_put && ((store.refuses_puts && key.contains(*store.refuses_puts)) ||
                    (store.refuses_overwrites && store.objects.contains(key))))
       return store_error(403, "AccessDenied");
+    const bool encrypts = is_put && !store.encryption.empty();
+    if (encrypts && request.header(kEncryption) != store.encryption)
+      return store_error(403, "AccessDenied");
     garble(body);
     if (has_wrong_checksum(request, body)) return store_error(400, "BadDigest");
     auto land = [this, key, is_put, bytes = std::move(body), was_swapped = store.is_swapped] {
@@ -214,7 +219,9 @@ struct ObjectStore::State {
       return {504, "<html>Gateway Timeout</html>"};
     }
     land();
-    return {is_put ? 200 : 204};
+    http::Response done{is_put ? 200 : 204};
+    if (encrypts) done.headers = {{kEncryption, store.encryption}};
+    return done;
   }
 
   Result<> send_over_link(Task& task, Runtime& runtime, std::string_view bytes,

@@ -43,6 +43,7 @@ class ObjectStore {
   bool hides_absence = false;  ///< A missing object gets status 403, as for keys that may not list.
   bool refuses_overwrites = false;          ///< As under a retention lock.
   std::optional<std::string> refuses_puts;  ///< It applies to the keys that contain this text.
+  std::string encryption;  ///< Each PUT has to ask for it. If it is empty, the header is ignored.
   uint64_t requests = 0;
   uint64_t received_bytes = 0;
   /// Called before the change takes effect.

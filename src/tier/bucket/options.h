@@ -15,7 +15,9 @@ inline s3::Options s3_options(const TierConfig& config) {
           .credentials_file = config.credentials_file,
           .credentials_url = config.credentials_url,
           .role = config.role,
-          .trusted_file = config.trusted_file};
+          .trusted_file = config.trusted_file,
+          .encryption = config.encryption == "bucket" ? "" : config.encryption,
+          .encryption_key = config.encryption_key};
 }
 
 }  // namespace taffrail::tier

@@ -114,10 +114,15 @@ constexpr std::array kKeys = {
                    1},
     TopicConfigKey{"preallocate", kBoolean, "false", "log.preallocate", false,
                    "Whether a segment's file is allocated when it is created."},
-    TopicConfigKey{"remote.copy.lag.bytes", kLong, "-1", "log.remote.copy.lag.bytes", false,
-                   "With tiered storage, the bytes that may wait before they are copied.", -1},
-    TopicConfigKey{"remote.copy.lag.ms", kLong, "0", "log.remote.copy.lag.ms", false,
-                   "With tiered storage, how long a closed segment may wait before it is copied.",
+    TopicConfigKey{"remote.copy.lag.bytes", kLong, "-1", "log.remote.copy.lag.bytes", true,
+                   "With tiered storage, the bytes that must follow a segment before it is "
+                   "uploaded, unless remote.copy.lag.ms has passed or a backup needs it; -1 means "
+                   "local.retention.bytes.",
+                   -1},
+    TopicConfigKey{"remote.copy.lag.ms", kLong, "0", "log.remote.copy.lag.ms", true,
+                   "With tiered storage, the age that a segment must have before it is uploaded, "
+                   "unless remote.copy.lag.bytes follow it or a backup needs it; -1 means "
+                   "local.retention.ms.",
                    -1},
     TopicConfigKey{"remote.log.copy.disable", kBoolean, "false", "", true,
                    "With tiered storage, whether uploads and local retention are stopped."},
@@ -433,6 +438,8 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   number("flush.ms", out.flush_ms);
   number("local.retention.ms", out.local_retention_ms);
   number("local.retention.bytes", out.local_retention_bytes);
+  number("remote.copy.lag.ms", out.copy_lag_ms);
+  number("remote.copy.lag.bytes", out.copy_lag_bytes);
   if (const auto ratio = double_of(set, "min.cleanable.dirty.ratio");
       ratio && *ratio >= 0 && *ratio <= 1)
     out.dirty_permille = static_cast<uint32_t>(*ratio * 1000);

@@ -123,6 +123,8 @@ struct TopicConfig {
   bool is_retention_paused = false;    ///< The topic's own taffrail.retention.paused.
   int64_t local_retention_ms = -2;     ///< -2: as `retention_ms`.
   int64_t local_retention_bytes = -2;  ///< -2: as `retention_bytes`.
+  int64_t copy_lag_ms = 0;             ///< -1: as the local retention.
+  int64_t copy_lag_bytes = -1;         ///< Likewise.
 
   // The broker's own, by allow_compaction().
   bool compaction_allowed = false;  ///< Also false while the topic is paused.

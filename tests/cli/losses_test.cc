@@ -47,7 +47,7 @@ constexpr std::string_view kConfigsWithoutLoss =
     // These decide when records reach the bucket, and from where they are read.
     "local.retention.bytes local.retention.ms remote.log.copy.disable taffrail.backup.interval.ms "
     "follower.fetch.last.tiered.offset.enable remote.log.manager.copy.max.bytes.per.second "
-    "remote.log.manager.fetch.max.bytes.per.second "
+    "remote.log.manager.fetch.max.bytes.per.second remote.copy.lag.bytes remote.copy.lag.ms "
     // It only permits a change of remote.storage.enable.
     "remote.log.delete.on.disable";
 

@@ -378,6 +378,28 @@ TEST_F(WaysBack, ATrickleOfOldRecordsGetsFewObjects) {
   });
 }
 
+TEST_F(WaysBack, ACopyLagDelaysAllUploadsButThoseOfABackup) {
+  on([&](const Bench& b) {
+    b.configure("taffrail.backup.interval.ms", "3600000");
+    const TopicId id = b.create("t", {{"remote.storage.enable", "true"},
+                                      {"remote.copy.lag.ms", "600000"},
+                                      {"segment.ms", "1000"}});
+    b.let_pass(5_s);
+    const Values records(8, std::string(3000, 'v'));
+    b.write("t", records);
+    b.let_pass(590_s);
+    EXPECT_EQ(objects_of(id).size(), 0U);
+    b.let_pass(20_s);
+    const size_t lagged = objects_of(id).size();
+    EXPECT_GE(lagged, 7U);
+    b.write("t", records);
+    b.let_pass(20_s);
+    EXPECT_LE(objects_of(id).size(), lagged + 1);
+    EXPECT_TRUE(b.back_up().is_whole);
+    EXPECT_EQ(objects_of(id).size(), 16U);
+  });
+}
+
 TEST_F(WaysBack, TheCheckTriesWhatStoresDoDifferently) {
   const auto check = [&] {
     std::string text;

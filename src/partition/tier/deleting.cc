@@ -15,16 +15,33 @@ bool drops_locally(const TopicConfig& config) {
   return config.is_tiered && !config.is_copy_disabled && !config.compacted;
 }
 
+TopicConfig with_local_retention(TopicConfig config) {
+  if (config.local_retention_ms != -2) config.retention_ms = config.local_retention_ms;
+  if (config.local_retention_bytes != -2) config.retention_bytes = config.local_retention_bytes;
+  return config;
+}
+
 }  // namespace
 
 // --- Local retention.
 
 Offset Tiering::expired_locally(WallTime time) const {
   if (!drops_locally(p_.config)) return {};
-  TopicConfig local = p_.config;
-  if (local.local_retention_ms != -2) local.retention_ms = local.local_retention_ms;
-  if (local.local_retention_bytes != -2) local.retention_bytes = local.local_retention_bytes;
-  RetentionScan scan(local, p_.log.segment_bytes(), p_.log.committed_size_bytes(), time.ms);
+  return expired_by(with_local_retention(p_.config), time);
+}
+
+Offset Tiering::end_of_lag(WallTime time) const {
+  const TopicConfig& config = p_.config;
+  if (!config.is_tiered || config.copy_lag_ms == 0 || config.copy_lag_bytes == 0)
+    return Offset(INT64_MAX);
+  TopicConfig lag = with_local_retention(config);
+  if (config.copy_lag_ms > 0) lag.retention_ms = config.copy_lag_ms;
+  if (config.copy_lag_bytes > 0) lag.retention_bytes = config.copy_lag_bytes;
+  return expired_by(lag, time);
+}
+
+Offset Tiering::expired_by(const TopicConfig& config, WallTime time) const {
+  RetentionScan scan(config, p_.log.segment_bytes(), p_.log.committed_size_bytes(), time.ms);
   const auto time_of = [&](const LogPiece& piece) {
     if (piece.max_timestamp >= 0) return piece.max_timestamp;
     if (!state_ || state_->uploaded_end() < piece.next_offset) return time.ms;

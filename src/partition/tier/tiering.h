@@ -66,6 +66,8 @@ class Tiering {
                   Instant deadline);
   /// Where local retention would let the local log begin, if all of it were uploaded.
   Offset expired_locally(WallTime time) const;
+  /// remote.copy.lag.* delay the uploads from this offset on, unless something waits for them.
+  Offset end_of_lag(WallTime time) const;
   /// The highest safe local start up to `wanted`, with its entry; nothing if it would not rise.
   std::optional<std::pair<Offset, LogIndex>> droppable(Offset wanted) const;
   /// Commits droppable(`wanted`). The caller has verified the bucket and obtained a clearance.
@@ -108,6 +110,8 @@ class Tiering {
   Result<> await_applied(Task& task, Term term, Instant deadline);
   Result<> propose(const TierState& state);
   std::vector<TierRow> refined_rows() const;
+  /// Where the retention of `config` would let the local log begin.
+  Offset expired_by(const TopicConfig& config, WallTime time) const;
 
   PartitionState& p_;
   std::shared_ptr<const TierState> state_;

@@ -121,7 +121,8 @@ bool UploadJob::needs_object(const Partition& partition, Offset from, int64_t wa
   if (from >= view.last_stable) return false;
   const auto stable_bytes = static_cast<__int128>(waiting_bytes) * (view.last_stable - from) /
                             (view.high_watermark - from);
-  return stable_bytes >= broker_.config().tier.object_bytes ||
+  return (stable_bytes >= broker_.config().tier.object_bytes &&
+          from < partition.tiering().end_of_lag(runtime_.wall_now())) ||
          (from < cut_ && cut_ <= view.last_stable) || (from < cut_stable_ && is_cut_overdue()) ||
          from < partition.tiering().awaited_end();
 }

@@ -52,6 +52,10 @@ std::string describe_claim(const ClusterImage& /*image*/, const TierRequest& /*r
   return "claim the bucket";
 }
 
+std::string describe_leaving(const ClusterImage& /*image*/, const TierRequest& request) {
+  return "leave archive " + audited_name(request.name);
+}
+
 std::string describe_purge(const ClusterImage& /*image*/, const TierRequest& request) {
   return "purge line " + audited_name(request.name);
 }
@@ -111,6 +115,8 @@ constexpr TierRequests::Action kTierActions[] = {
      pass_to<&Shard::uploader>},
     {TierAction::kVerifyBackup, "verify backup", Sender::kAlter, RunsOn::kMetadataLeader, nullptr,
      pass_to<&Shard::restorer>},
+    {TierAction::kLeave, "leave", Sender::kSuperUser, RunsOn::kMetadataLeader, describe_leaving,
+     pass_to<&Shard::backups>},
 };
 
 }  // namespace

@@ -205,10 +205,11 @@ TierReply ShardService::serve(Task& task, const TierRequest& request) {
     return {ErrorCode::kUnsupportedVersion,
             "Backups and tiered storage need taffrail.version 5, which the cluster reaches once "
             "every broker runs version 0.5 or later."};
-  if (request.action == RoutedAction::kVerifyBackup &&
+  if (request.action >= RoutedAction::kVerifyBackup &&
       feature_level(image, kFormatVersion) < kDeliveryFormatLevel)
     return {ErrorCode::kUnsupportedVersion,
-            "A backup can be verified once every broker runs version 0.6 or later."};
+            "This command needs taffrail.version 6, which the cluster reaches once every broker "
+            "runs version 0.6 or later."};
   return kRequests.serve(task, broker_, request);
 }
 

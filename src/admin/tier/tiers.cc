@@ -54,6 +54,15 @@ Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool ke
   return reply.backups.front();
 }
 
+Result<TierReply> leave_archive(Task& task, client::Cluster& cluster, Instant deadline) {
+  TierReply status = TRY(ask_tiers(task, cluster, {}, deadline));
+  // By the name, a repeated request cannot hit the next archive.
+  if (!status.archive.name.empty())
+    TRY(ask_tiers(task, cluster, {TierRequest::Action::kLeave, 30'000, status.archive.name},
+                  deadline));
+  return status;
+}
+
 Result<BackupRecord> choose_backup(Task& task, client::Cluster& cluster, RestoreRecord& what,
                                    std::optional<WallTime> at, Instant deadline) {
   // A broker of version 0.5 lists all backups even so.

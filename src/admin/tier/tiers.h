@@ -17,6 +17,8 @@ Result<TierReply> ask_tiers(Task& task, client::Cluster& cluster, const TierRequ
 /// Returns once a backup that began after the call is written. It may be partial.
 Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool keeps,
                                    Instant deadline);
+/// Makes the cluster forget its archive, and returns the status from before.
+Result<TierReply> leave_archive(Task& task, client::Cluster& cluster, Instant deadline);
 /// Sets the archive and the backup of `what`. Without a backup's id it takes that of the same
 /// unfinished restore, or else the newest that is whole for its topics and not after `at`. Errors:
 /// kNotFound; kInvalid if several clusters have written to the source.

@@ -19,7 +19,7 @@ constexpr ByteCount kTierRequestMax = 256_KiB;
 
 constexpr SuperUserAction kChangingTheBucket{
     "a restore, or a removal from the bucket",
-    "Only a super user may restore or remove a backup, or claim or purge a bucket."};
+    "Only a super user may restore or remove a backup, or claim, purge or leave a bucket."};
 
 TierReply answer_about_tiers(Task& task, const Request& request, ByteView bytes) {
   using protocol::ErrorCode;

@@ -1,4 +1,4 @@
-// taffrail tier check | status | verify | claim | purge, and
+// taffrail tier check | status | verify | claim | leave | purge, and
 // taffrail backup create | ls | keep | rm | verify | restore.
 #include "cli/commands.h"
 
@@ -166,6 +166,21 @@ Result<ExitCode> tier_verify(Task& task, Session& session, const std::string& to
                             p.end > Offset(0) ? Value(p.end.value) : Value(), p.uploaded_bytes});
     TRY(session.out.table(task, table));
     return print_tier_findings(task, session.out, reply);
+  });
+}
+
+Result<ExitCode> tier_leave(Task& task, Session& session) {
+  return with_bucket(task, session, [&](client::Cluster& cluster) -> Result<ExitCode> {
+    const TierReply before = TRY(admin::leave_archive(task, cluster, session.deadline()));
+    const ArchiveRecord& left = before.archive;
+    TRY(session.out.fields(task, {{"left", text_or_null(left.name)}}));
+    if (left.name.empty()) return ExitCode::kOk;
+    TRY(session.out.note(
+        task, printable(fmt::format(
+                  "note: the objects below {}{}{}/ stay until you delete them. If any topic is "
+                  "backed up, a new archive begins now in the bucket that the nodes' settings name",
+                  left.url, left.url.ends_with('/') ? "" : "/", left.name))));
+    return ExitCode::kOk;
   });
 }
 
@@ -392,6 +407,13 @@ void add_tier(Subcommand root) {
   sends_tier_request(claim, BucketAction::kClaim);
   claim.confirms("Confirm that no copy of this cluster uses the bucket", [] {
     return "a copy of this cluster that still uses the bucket may lose records";
+  });
+  const Subcommand leave =
+      tier.add("leave", "Give up the bucket's backups, and begin a new archive or none");
+  leave.runs(CommandBody(&tier_leave));
+  leave.confirms("Confirm that the cluster forgets its backups", [] {
+    return "the cluster forgets all its backups, and has none until it has uploaded all records "
+           "again";
   });
   const Subcommand purge = tier.add("purge", "Delete the objects of a lost partition");
   purge

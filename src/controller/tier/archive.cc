@@ -1,5 +1,6 @@
 #include "controller/tier/archive.h"
 
+#include "base/text/strings.h"
 #include "controller/command_table.h"
 #include "controller/configs/features.h"
 #include "controller/tier/layouts.h"
@@ -26,6 +27,9 @@ std::optional<Refusal> refuse_archive(const ClusterImage& image, const ArchiveCo
     const auto found = image.archive_items().find(change.key);
     if (change.before != (found == image.archive_items().end() ? "" : found->second))
       return Refusal{ErrorCode::kInvalidUpdateVersion, "The archive has changed meanwhile."};
+    if (change.key != "archive" || !change.after.empty()) continue;
+    if (auto why = why_archive_is_needed(image))
+      return Refusal{ErrorCode::kInvalidRequest, *std::move(why)};
   }
   return std::nullopt;
 }
@@ -83,6 +87,18 @@ std::optional<ArchiveRecord> archive_of(const ClusterImage& image) {
   Result<ArchiveRecord> record = decode_tier<ArchiveRecord>(as_bytes(found->second));
   if (!record) return std::nullopt;
   return *std::move(record);
+}
+
+std::optional<std::string> why_archive_is_needed(const ClusterImage& image) {
+  std::vector<std::string> tiered;
+  for (const auto& [name, id] : image.names())
+    if (is_config_true(image.find_topic(id)->configs, "remote.storage.enable"))
+      tiered.push_back(name);
+  if (tiered.empty()) return std::nullopt;
+  return "tiered topics keep records in the bucket: " + joined_up_to(10, tiered) +
+         ". Delete the records that are only there with `taffrail topic alter TOPIC -C "
+         "remote.storage.enable=false -C remote.log.delete.on.disable=true`. To keep them, copy "
+         "all objects to the new bucket and run `taffrail tier claim` instead";
 }
 
 std::ranges::subrange<ConfigMap::const_iterator> restore_items(const ClusterImage& image) {

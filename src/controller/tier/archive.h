@@ -21,7 +21,7 @@ struct ArchiveRecord {
   std::string name = {};  ///< Random; the first part of every key.
   std::string url = {};
   std::string endpoint = {};
-  bool is_marked = false;        ///< The marker was written, and is never written again.
+  bool is_marked = false;        ///< The marker was written. Only a claim writes it again.
   int64_t claimed_revision = 0;  ///< Rewound::revision_base at the creation or the last claim.
 };
 
@@ -67,6 +67,8 @@ struct RestoreRecord {
 inline bool names_gap(const std::string& text) { return text.starts_with('/'); }
 
 std::optional<ArchiveRecord> archive_of(const ClusterImage& image);
+/// Why the cluster cannot leave its archive; nothing if it can.
+std::optional<std::string> why_archive_is_needed(const ClusterImage& image);
 inline constexpr std::string_view kRestoreItemPrefix = "restore/";
 std::ranges::subrange<ConfigMap::const_iterator> restore_items(const ClusterImage& image);
 std::vector<RestoreRecord> restores_in(const ClusterImage& image);

@@ -82,10 +82,11 @@ struct TierRequest {
     /// Without partitions, it checks all but the records of `restore`'s backup. With some, it reads
     /// each from its `start`, as kVerify does.
     kVerifyBackup,
+    kLeave,  ///< Forgets the archive `name`, if the cluster still has it.
   };
   Action action = {};
   int32_t timeout_ms = 10'000;
-  std::string name = {};  ///< A backup or a line.
+  std::string name = {};  ///< A backup or a line. For kLeave and kUpload, the archive.
   bool keeps = false;
   bool is_dry_run = false;
   /// The number of a cut. Unless it is 0, kBackups chooses for `restore` up to this time.

@@ -7,50 +7,13 @@
 #include "controller/image/rewinds.h"
 #include "runtime/entropy.h"
 #include "tier/backup/steward.h"
-#include "tier/bucket/marker.h"
 
 namespace taffrail::tier {
 namespace backup {
 namespace {
 
-const NoteKind kNoteClaim("tier.claim");
-
 constexpr size_t kWantedMax = 16;
 constexpr Duration kLineSearchWait = 5_s;
-
-Result<> claim(Task& task, Steward& steward) {
-  BrokerContext& broker = steward.shard.broker();
-  const std::optional<ArchiveRecord> before = archive_of(steward.image());
-  if (!before) return fail(Errc::kNotFound, "this cluster has no backups");
-  ArchiveRecord after = *before;
-  after.url = broker.config().tier.url;
-  after.endpoint = broker.config().tier.endpoint;
-  after.claimed_revision = steward.image().rewound().revision_base;
-  steward.bucket = TRY(steward.shard.buckets().open(task, ""));
-  TRY(check_marker(task, *steward.bucket, after, steward.soon()));
-  const std::vector<BackupRecord> known = usable_backups(steward.image());
-  const auto listed = TRY(steward.list_ids(task, backups_folder(after.name)));
-  std::vector<BackupRecord> unknown;
-  for (const auto& [id, dated] : listed)
-    if (!steward.image().archive_items().contains(item_key(id)))
-      unknown.push_back({id, after.name});
-  Listing heads;
-  TRY(read_heads(task, steward, unknown, heads));
-  Changes changes(1, {"archive", encode_tier(*before), encode_tier(after)});
-  for (BackupRecord& one : unknown) {
-    one.is_claimed = true;
-    one.claimed_at = broker.shard_clearances().stamp();
-    changes.push_back({item_key(one.id), "", encode_tier(one)});
-  }
-  // The other history has expired these.
-  for (const BackupRecord& one : known)
-    if (!listed.contains(one.id) && !one.is_kept && !unknown.empty())
-      changes.push_back(setting(one, &BackupRecord::is_expired));
-  steward.runtime().note(kNoteClaim, [&](Note& note) {
-    note.says("claims archive {} with {} unknown backups", after.name, unknown.size());
-  });
-  return steward.commit(task, std::move(changes));
-}
 
 class Backups final : public Part {
  public:
@@ -59,6 +22,10 @@ class Backups final : public Part {
   void on_applied() override {
     if (runtime_.shard() != ShardId(0) || scope_.cancelled()) return;
     if (scope_.empty()) runtime_.spawn(scope_, "tier/backups", [this](Task& task) { run(task); });
+    // The schedule begins anew once the cluster has left its archive.
+    const std::string archive = archive_of(image()).value_or(ArchiveRecord{}).name;
+    if (const std::string last = std::exchange(archive_, archive); !last.empty() && last != archive)
+      reign_.term = {};
     has_news_ = true;
     wake_.notify_all();
   }
@@ -82,6 +49,9 @@ class Backups final : public Part {
     } else {
       TierReply reply = request.restore.source.empty() ? items() : TierReply();
       reply.backups = TRY(list_backups(task, steward, request, listing_));
+      // The metadata lists the cluster's own backups, whatever has become of the bucket.
+      if (request.restore.source.empty()) shard_.buckets().report(reply);
+      for (TierFinding& one : reply.findings) one.is_problem = false;
       return reply;
     }
     return items();
@@ -295,8 +265,10 @@ class Backups final : public Part {
     if (request.action == Action::kKeep) return keep_backup(task, steward, request.name);
     const Mutex::Lock turn = TRY(decisions_.turn.lock(task, steward.give_up));
     if (request.action == Action::kClaim) {
-      TRY(claim(task, steward));
+      TRY(claim_archive(task, steward));
       reign_.unknown.clear();
+    } else if (request.action == Action::kLeave) {
+      TRY(leave_archive(task, steward, request.name));
     } else if (request.action == Action::kRemove) {
       TRY(steward.open(task));
       TRY(expire_one(task, steward, request.name));
@@ -372,6 +344,7 @@ class Backups final : public Part {
   Shard& shard_;
   Runtime& runtime_;
   Reign reign_;
+  std::string archive_;  ///< Its name, when the metadata last changed.
   bool has_news_ = false;
   std::vector<std::pair<std::string, bool>> wanted_;  ///< By kCreate: names, and whether to keep.
   Listing listing_;

@@ -125,7 +125,8 @@ class Cut {
       if (!entry.is_repeated) awaited.insert(key);
     for (Duration pause = 10_ms; !awaited.empty() && (is_last || !has_failed_);
          pause = std::min(pause * 2, 1_s)) {
-      TierRequest request{.action = Action::kUpload, .timeout_ms = kStepMs, .cut = number_};
+      TierRequest request{Action::kUpload, kStepMs, steward_.archive.name};
+      request.cut = number_;
       for (const PartitionKey& key : awaited) {
         if (request.topics.empty() || request.topics.back() != key.topic)
           request.topics.push_back(key.topic);
@@ -139,7 +140,7 @@ class Cut {
       std::erase_if(awaited, [&](const PartitionKey& key) {
         return settle(entries_.at(key), reports[key], is_late);
       });
-      if (leading_term(steward_.shard.broker()) != steward_.term) return fail(Errc::kNotLeader);
+      TRY(steward_.check_current());
       if (!awaited.empty()) TRY(runtime.sleep_for(task, pause));
     }
     return {};

@@ -76,12 +76,26 @@ Result<> Steward::open(Task& task) {
   return {};
 }
 
+Result<> Steward::check_current() const {
+  if (leading_term(shard.broker()) != term)
+    return fail(Errc::kNotLeader, "the metadata has another leader");
+  if (!archive.name.empty() && archive_of(image()).value_or(ArchiveRecord{}).name != archive.name)
+    return fail(Errc::kNotLeader, "the cluster has left the archive");
+  return {};
+}
+
 Result<> Steward::commit(Task& task, Changes changes) const {
+  TRY(check_current());
+  // A request to leave the archive that has timed out may still precede this command.
+  if (!archive.name.empty() && !changes.empty()) {
+    const std::string& item = image().archive_items().at("archive");
+    changes.push_back({"archive", item, item});
+  }
   const ControllerCommand command = ArchiveCommand{term.value, std::move(changes)};
   const ControllerReply reply = TRY(shard.broker().controller().submit(task, command, soon()));
   for (const ItemReply& item : reply.items)
     if (item.error != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable, item.message);
-  return {};
+  return check_current();
 }
 
 Reports Steward::ask(Task& task, const TierRequest& request, TierReply* rest) const {

@@ -19,7 +19,8 @@ using Action = TierRequest::Action;
 using Reports = std::map<PartitionKey, TierPartition>;
 using Changes = std::vector<ArchiveCommand::Change>;
 
-/// One job within one term of group 0. Once that term is over, it commits nothing.
+/// One job within one term of group 0. Once that term is over, or the cluster has left the archive
+/// that it has opened, it commits nothing.
 struct Steward {
   Shard& shard;
   Term term;
@@ -34,6 +35,8 @@ struct Steward {
 
   /// Reads the marker anew.
   Result<> open(Task& task);
+  /// Errors: kNotLeader, as far as this node knows.
+  Result<> check_current() const;
   /// Without changes, it confirms the leadership and brings the image up to date.
   Result<> commit(Task& task, Changes changes) const;
   /// The answers of the leaders, and kNoBroker for each other partition of the request's topics.
@@ -145,6 +148,12 @@ Result<> find_kept_lines(Task& task, const Steward& steward, RemovalFigures& fig
 /// One pass over the archive. It calls `pause` before each page of the listing.
 Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figures,
                         const std::function<void()>& pause);
+
+// ownership.cc
+Result<> claim_archive(Task& task, Steward& steward);
+/// Erases all that the metadata says about the archive, and touches no bucket. It does nothing if
+/// the cluster has another archive, or none.
+Result<> leave_archive(Task& task, const Steward& steward, const std::string& name);
 
 // purge.cc
 /// `id` is a line_id().

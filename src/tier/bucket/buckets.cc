@@ -61,8 +61,8 @@ class ShardBuckets final : public Buckets {
       const Result<> checked = check_marker(task, *client, archive, deadline);
       reads_marker_ = false;
       marker_read_.notify_all();
-      marker_of_ = checked ? archive.name : "";
-      marker_read_at_ = began;
+      marker_of_ = archive.name;
+      marker_read_at_ = checked ? std::optional(began) : std::nullopt;
       if (!task.cancelled()) marker_trouble_ = checked ? "" : checked.error().message;
       TRY(checked);
     }
@@ -153,15 +153,17 @@ class ShardBuckets final : public Buckets {
     if (bucket_address(*archive) == bucket_address(config())) return *archive;
     return fail(Errc::kRefused,
                 fmt::format("the cluster's bucket is {}, but {} has {}. Correct tier.url and "
-                            "tier.endpoint, or run `taffrail tier claim` if the bucket has moved",
+                            "tier.endpoint, or run `taffrail tier claim` if the objects have "
+                            "moved, or `taffrail tier leave` to give that bucket up",
                             bucket_address(*archive), node_name(),
                             config().url.empty() ? "none" : bucket_address(config())));
   }
 
   std::string trouble() const {
-    if (const auto archive = pinned(); !archive && archive.error().code == Errc::kRefused)
-      return archive.error().message;
-    return own_ == nullptr || own_->trouble().empty() ? marker_trouble_ : own_->trouble();
+    const auto archive = pinned();
+    if (!archive && archive.error().code == Errc::kRefused) return archive.error().message;
+    if (own_ != nullptr && !own_->trouble().empty()) return own_->trouble();
+    return archive && archive->name == marker_of_ ? marker_trouble_ : "";
   }
 
   Result<> commit(Task& task, const std::optional<ArchiveRecord>& before,
@@ -231,8 +233,8 @@ class ShardBuckets final : public Buckets {
   BrokerContext& broker_;
   std::shared_ptr<s3::Client> own_;
   std::map<std::string, Source> sources_;
-  std::string marker_of_;   ///< The archive whose marker the last read has found.
-  Instant marker_read_at_;  ///< When that read began.
+  std::string marker_of_;  ///< The archive whose marker the last read has sought.
+  std::optional<Instant> marker_read_at_;  ///< When that read began, if it has found the marker.
   std::string marker_trouble_;
   bool reads_marker_ = false;
   WaitQueue marker_read_;

@@ -21,7 +21,8 @@ Result<> check_marker(Task& task, s3::Bucket& bucket, const ArchiveRecord& archi
   if (!read && read.error().code == Errc::kNotFound)
     return fail(Errc::kRefused,
                 fmt::format("the bucket has no object {}, so it is not this cluster's bucket, or "
-                            "it has lost objects",
+                            "it has lost objects. `taffrail tier claim` accepts a bucket that has "
+                            "the newest backup, and `taffrail tier leave` gives the backups up",
                             key));
   if (TRY(read).bytes == marker_bytes(archive)) return {};
   return fail(Errc::kUnavailable, fmt::format("the object {} is damaged", key));

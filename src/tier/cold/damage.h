@@ -58,7 +58,12 @@ inline DamageItem damage_item(const ClusterImage& image, const PartitionKey& key
 inline Result<> change_damage(Task& task, BrokerContext& broker, const DamageItem& before,
                               const DamageItem& after) {
   if (before == after) return {};
+  // No item outlives the archive.
+  const ConfigMap& items = broker.controller().image().archive_items();
+  const auto archive = items.find("archive");
+  if (archive == items.end()) return fail(Errc::kUnavailable, "the metadata names no archive");
   ArchiveCommand command{};
+  command.changes.push_back({archive->first, archive->second, archive->second});
   command.changes.push_back(
       {after.name(), before == DamageItem{} ? "" : before.encode(), after.encode()});
   const ControllerReply reply =

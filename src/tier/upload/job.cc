@@ -37,12 +37,14 @@ UploadJob::UploadJob(UploadContext& context, Partition& partition)
       runtime_(broker_.runtime()),
       key_(partition.key()),
       term_(partition.epoch()),
+      archive_(context.archive),
       began_(runtime_.now()) {}
 
 Result<Partition*> UploadJob::led() const {
   Partition* partition = broker_.find_partition(key_);
   if (partition == nullptr || !partition->is_leader() || partition->epoch() != term_)
     return fail(Errc::kNotLeader, "the partition's leader has changed");
+  if (archive_ != context_.archive) return fail(Errc::kNotLeader, "the archive has changed");
   return partition;
 }
 
@@ -90,7 +92,7 @@ bool UploadJob::doubts_cold_records() const { return cut_start_ < doubted_end_; 
 
 bool UploadJob::is_provisional(const Partition& partition) const {
   const bool may_be_passed = furthest_ ? !is_renewed_ && is_passed(partition)
-                                       : !is_renewed_ || checked_in_ != context_.archive;
+                                       : !is_renewed_ || !is_checked_;
   if (may_be_passed && damage_.empty() && runtime_.now() < late_until()) return true;
   const UploadFacts facts = facts_of(partition);
   return facts.may_upload && (!facts.is_checked || facts.needs_renewal() ||
@@ -172,7 +174,7 @@ UploadFacts UploadJob::facts_of(const Partition& partition) const {
                     .has_objects = table && !table->rows.empty(),
                     .has_cold_records = tiering.has_cold_records(),
                     .is_unsure = tiering.is_unsure(),
-                    .is_checked = checked_in_ == context_.archive,
+                    .is_checked = is_checked_,
                     .may_check = table && partition.log_start_is_current() &&
                                  now >= std::max(checks_from_, rests_until_),
                     .may_lose_objects = may_lose_objects(partition),
@@ -217,8 +219,9 @@ bool UploadJob::is_due(Partition& partition, bool may_only_check) {
     behind_since_.reset();
   else if (!behind_since_)
     behind_since_ = runtime_.now();
-  return !context_.archive.empty() && runtime_.now() >= rests_until_ &&
-         next_step(facts) != UploadStep::kNone && (may_only_check || !only_checks(facts));
+  const UploadStep step = next_step(facts);
+  if (step == UploadStep::kNone || (archive_.empty() && step != UploadStep::kRetire)) return false;
+  return runtime_.now() >= rests_until_ && (may_only_check || !only_checks(facts));
 }
 
 bool UploadJob::is_behind() const {
@@ -233,7 +236,7 @@ std::string UploadJob::trouble(const Partition& partition) const {
                                                : "it is being restored";
   if (is_damaged(partition)) return "one of its objects is damaged or missing";
   if (!behind_since_) return {};
-  if (context_.archive.empty()) return "the cluster has not yet written its marker to the bucket";
+  if (archive_.empty()) return "the cluster has not yet written its marker to the bucket";
   if (!failure_.empty()) return failure_;
   if (partition.producer_table().oldest_open() && !has_waiting_records(partition))
     return fmt::format("a transaction is open from offset {}", view.last_stable.value);
@@ -332,7 +335,7 @@ Result<> UploadJob::renew(Task& task) {
   // The source of a borrowed object may stay away. All removals have landed by now.
   if (!trimmed && runtime_.now() >= late_until()) {
     furthest_ = Reach();
-    checked_in_.clear();
+    is_checked_ = false;
   }
   if (trimmed || !means_damage(trimmed.error())) return trimmed;
   postpone_checks();

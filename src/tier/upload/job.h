@@ -1,5 +1,5 @@
-// The work of one leadership of one partition: checking its table, uploading, and dropping local
-// records. Everything is derived from the partition's log, so a new leader simply goes on.
+// The work of one leadership of one partition in one archive: checking its table, uploading, and
+// dropping local records. Everything is derived from the partition's log, so a new leader simply goes on.
 #pragma once
 
 #include <deque>
@@ -54,7 +54,7 @@ class UploadJob {
  public:
   UploadJob(UploadContext& context, Partition& partition);
 
-  /// Errors: kNotLeader once the leadership has ended.
+  /// Errors: kNotLeader once the leadership has ended, or the cluster has another archive.
   Result<Partition*> led() const;
   /// A backup needs the records from the start to the end of `cut`.
   void want(const TierPartition& cut);
@@ -91,7 +91,6 @@ class UploadJob {
   /// begin at or after the cut's last stable offset, so a restore copies them and never borrows
   /// them.
   struct Tail {
-    std::string archive;
     int64_t generation = 0;  ///< That of the partition's table.
     Offset from;
     TierState table;
@@ -158,6 +157,7 @@ class UploadJob {
   Runtime& runtime_;
   const PartitionKey key_;
   const Term term_;
+  const std::string archive_;
   const Instant began_;
   std::optional<Reach> furthest_;  ///< By the backups from before this leadership.
   bool is_renewed_ = false;        ///< The objects of all local records stem from this leadership.
@@ -171,7 +171,7 @@ class UploadJob {
   int64_t moved_revision_ = 0;
   Offset moved_end_;         ///< The uploaded end when the last move began.
   bool is_counted_ = false;  ///< Tiering::waiting_bytes has been measured.
-  std::string checked_in_;   ///< The archive in which the table's objects were looked for.
+  bool is_checked_ = false;  ///< The table's objects were looked for.
   Instant checks_from_;
   std::string damage_;
   Offset damaged_at_ = kNoOffset;

@@ -4,6 +4,7 @@
 #include "controller/image/rewinds.h"
 #include "runtime/entropy.h"
 #include "storage/compaction/compacted_file.h"
+#include "tier/backup/steward.h"
 #include "tier/cold/damage.h"
 #include "tier/upload/job.h"
 
@@ -66,7 +67,7 @@ Result<std::pair<std::shared_ptr<s3::Bucket>, std::string>> UploadJob::place_of(
   const bool is_borrowed = table.copied_end < id.end && id.end <= table.borrowed_end;
   const auto bucket =
       TRY(is_borrowed ? context_.shard.buckets().open(task, table.source) : own_bucket(task));
-  return std::pair(bucket, is_borrowed ? table.source_folder : folder_of(context_.archive, key_));
+  return std::pair(bucket, is_borrowed ? table.source_folder : folder_of(archive_, key_));
 }
 
 FooterSource UploadJob::footers_of(Task& task, const TierState& table) {
@@ -95,13 +96,14 @@ void UploadJob::note_damage(Task& task, Offset at, const Error& error) {
 // After an unclean election the table may be older than a removal. The copier of a restore checks
 // the objects that are still borrowed.
 Result<> UploadJob::check(Task& task) {
+  // The job of an earlier archive may have proposed a table that is not applied yet.
+  TRY(TRY(led())->tiering().change(task, term_, [](TierState&) { return Result<>(); }, deadline()));
   const Partition* partition = TRY(led());
   const auto table = partition->tiering().applied();
   const Offset start = partition->view().log_start;
   const Offset first =
       table->copied_end < table->borrowed_end ? std::max(start, table->borrowed_end) : start;
   const Offset end = std::max(table->uploaded_end(), partition->tiering().local_start());
-  const std::string archive = context_.archive;
   const FooterSource footers = footers_of(task, *table);
   const auto look_up = [&](Offset offset) -> Result<> {
     const bool is_final = runtime_.now() >= late_until();
@@ -123,7 +125,11 @@ Result<> UploadJob::check(Task& task) {
   }
   if (!found && (!means_damage(found.error()) || TRY(led())->view().log_start != start))
     return found;
-  checked_in_ = archive;
+  // Nothing is lost in a new archive, which no backup and no cold record depends on yet.
+  if (!found && backup::usable_backups(broker_.controller().image()).empty() &&
+      !TRY(led())->tiering().has_cold_records())
+    return trim(task);
+  is_checked_ = true;
   damaged_at_ = kNoOffset;
   damage_.clear();
   if (!found || may_lose_objects(*TRY(led()))) postpone_checks();
@@ -346,7 +352,7 @@ Result<> UploadJob::put(Task& task, const TierState& table, Slice bytes) {
   context_.sends_from =
       runtime_.now() + 1_s * static_cast<int64_t>(size) / context_.bytes_per_second;
   const std::shared_ptr<s3::Bucket> bucket = TRY(own_bucket(task));
-  const std::string folder = folder_of(context_.archive, key_);
+  const std::string folder = folder_of(archive_, key_);
   const std::string name = name_of(table.line, row.object);
   TRY(led());
   runtime_.note(kNoteTierPut, [&](Note& note) {
@@ -369,7 +375,6 @@ Result<> UploadJob::put(Task& task, const TierState& table, Slice bytes) {
 
 Result<> UploadJob::commit(Task& task, const TierState& table, bool settles) {
   Tiering& tiering = TRY(led())->tiering();
-  const std::string archive = context_.archive;
   if (settles) tail_.reset();  // It may list objects that are now distrusted.
   bool is_new = false;
   const auto edit = [&](TierState& state) -> Result<> {
@@ -392,7 +397,7 @@ Result<> UploadJob::commit(Task& task, const TierState& table, bool settles) {
   // I-O3: until the new table is applied, a backup would be given the damaged one.
   if (done && is_new) {
     damage_.clear();
-    checked_in_ = archive;
+    is_checked_ = true;
   }
   return done;
 }

@@ -6,7 +6,7 @@ namespace taffrail::tier {
 // I-O3: the footers of the objects below the cut's last stable offset must know every outcome.
 const UploadJob::Tail* UploadJob::usable_tail(const Partition& partition) const {
   const auto table = partition.tiering().applied();
-  const bool is_usable = tail_ && table && tail_->archive == context_.archive &&
+  const bool is_usable = tail_ && table &&
                          tail_->table.line == table->line &&
                          tail_->generation == table->generation && tail_->from >= cut_stable_ &&
                          tail_->end() >= first_to_upload(partition);
@@ -39,7 +39,7 @@ Result<> UploadJob::upload_tail(Task& task) {
   const Partition* partition = TRY(led());
   if (usable_tail(*partition) == nullptr) {
     const TierState own = *partition->tiering().applied();
-    tail_ = Tail{context_.archive, own.generation, first_to_upload(*partition),
+    tail_ = Tail{own.generation, first_to_upload(*partition),
                  needs_generation(*partition) ? next_generation(*partition) : own};
   }
   for (int count = 0; count < kObjectsOfTurnMax && tail_->end() < cut_; ++count) {

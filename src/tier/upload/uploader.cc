@@ -159,6 +159,8 @@ Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
   const std::set<TopicId> topics(request.topics.begin(), request.topics.end());
   const bool uploads = request.action == TierRequest::Action::kUpload;
   TierReply reply;
+  // I-O3: this node may not know yet that the cluster has left its archive. Version 0.5 names none.
+  if (uploads && !request.name.empty() && request.name != context_.archive) return reply;
   for (Partition* partition : broker_.partitions()) {
     const PartitionKey& key = partition->key();
     if (((uploads || !named.empty()) && !named.contains(key)) ||

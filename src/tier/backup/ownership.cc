@@ -1,0 +1,77 @@
+// The operator's two ways on when the bucket is no longer what the metadata says: the cluster takes
+// its archive over as it is, or forgets it.
+#include <fmt/core.h>
+
+#include "controller/image/rewinds.h"
+#include "tier/backup/steward.h"
+#include "tier/bucket/marker.h"
+
+namespace taffrail::tier::backup {
+namespace {
+
+const NoteKind kNoteClaim("tier.claim");
+const NoteKind kNoteLeave("tier.leave");
+
+}  // namespace
+
+Result<> claim_archive(Task& task, Steward& steward) {
+  BrokerContext& broker = steward.shard.broker();
+  const std::optional<ArchiveRecord> before = archive_of(steward.image());
+  if (!before) return fail(Errc::kNotFound, "this cluster has no backups");
+  ArchiveRecord after = *before;
+  after.url = broker.config().tier.url;
+  after.endpoint = broker.config().tier.endpoint;
+  after.claimed_revision = steward.image().rewound().revision_base;
+  steward.bucket = TRY(steward.shard.buckets().open(task, ""));
+  const std::vector<BackupRecord> known = usable_backups(steward.image());
+  const auto listed = TRY(steward.list_ids(task, backups_folder(after.name)));
+  Result<> marked = check_marker(task, *steward.bucket, after, steward.soon());
+  // The newest backup identifies the bucket as well as the marker did.
+  if (!marked && !known.empty() && listed.contains(known.back().id))
+    marked = write_marker(task, *steward.bucket, after, steward.soon());
+  TRY(marked);
+  std::vector<BackupRecord> unknown;
+  for (const auto& [id, dated] : listed)
+    if (!steward.image().archive_items().contains(item_key(id)))
+      unknown.push_back({id, after.name});
+  Listing heads;
+  TRY(read_heads(task, steward, unknown, heads));
+  Changes changes(1, {"archive", encode_tier(*before), encode_tier(after)});
+  for (BackupRecord& one : unknown) {
+    one.is_claimed = true;
+    one.claimed_at = broker.shard_clearances().stamp();
+    changes.push_back({item_key(one.id), "", encode_tier(one)});
+  }
+  // The other history has expired these.
+  for (const BackupRecord& one : known)
+    if (!listed.contains(one.id) && !one.is_kept && !unknown.empty())
+      changes.push_back(setting(one, &BackupRecord::is_expired));
+  steward.runtime().note(kNoteClaim, [&](Note& note) {
+    note.says("claims archive {} with {} unknown backups", after.name, unknown.size());
+  });
+  return steward.commit(task, std::move(changes));
+}
+
+// I-O1: only a tiered topic drops records from the disks, and the decision refuses the change while
+// there is one.
+Result<> leave_archive(Task& task, const Steward& steward, const std::string& name) {
+  const ClusterImage& image = steward.image();
+  if (const auto archive = archive_of(image); !archive || archive->name != name) return {};
+  if (const auto why = why_archive_is_needed(image)) return fail(Errc::kRefused, *why);
+  std::set<TopicId> topics;
+  for (const auto& [id, topic] : image.topics()) topics.insert(id);
+  for (const auto& [key, report] : steward.ask_confirmed(task, topics))
+    if (report.start < report.local_start)
+      return fail(Errc::kUnavailable,
+                  fmt::format("{} still has records below offset {} that are only in the bucket; "
+                              "remote.log.delete.on.disable=true deletes them",
+                              steward.place_of(key), report.local_start.value));
+  if (const auto archive = archive_of(image); !archive || archive->name != name) return {};
+  Changes changes;
+  for (const auto& [key, value] : image.archive_items())
+    if (!key.starts_with(kRestoreItemPrefix)) changes.push_back({key, value, ""});
+  steward.runtime().note(kNoteLeave, [&](Note& note) { note.says("leaves archive {}", name); });
+  return steward.commit(task, std::move(changes));
+}
+
+}  // namespace taffrail::tier::backup

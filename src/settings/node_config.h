@@ -99,6 +99,7 @@ struct TierConfig {
   // These are not settings. Simulations lower them.
   ByteCount object_bytes = 16_MiB;
   ByteCount block_bytes = 1_MiB;
+  ByteCount bundled_bytes = 1_MiB;  ///< What a partition may put into bundles between two objects.
   uint32_t fold_rows = 32;
   Duration removal_interval = 3600_s;
   bool operator==(const TierConfig&) const = default;

@@ -47,6 +47,7 @@ Structures tier_structures() {
           {"restore", FieldLister::list<RestoreRecord>(kRestoreRecordFields)},
           {"topic", FieldLister::list<TierTopic>(kTierTopicFields)},
           {"partition", FieldLister::list<TierPartition>(kTierPartitionFields)},
+          {"part", FieldLister::list<BundlePart>(kBundlePartFields)},
           {"queue", FieldLister::list<TierQueueStart>(kTierQueueStartFields)},
           {"finding", FieldLister::list<TierFinding>(kTierFindingFields)}};
 }

@@ -1,5 +1,8 @@
 #include "controller/tier/archive.h"
 
+#include <algorithm>
+#include <span>
+
 #include "base/text/strings.h"
 #include "controller/command_table.h"
 #include "controller/configs/features.h"
@@ -9,12 +12,22 @@ namespace taffrail {
 namespace {
 
 constexpr uint8_t kTierFormat = 1;
+constexpr uint8_t kBundledReplyFormat = 2;
 
 auto tier_layout(const ArchiveRecord&) { return kArchiveRecordFields; }
 auto tier_layout(const BackupRecord&) { return kBackupRecordFields; }
 auto tier_layout(const RestoreRecord&) { return kRestoreRecordFields; }
 auto tier_layout(const TierRequest&) { return kTierRequestFields; }
 auto tier_layout(const TierReply&) { return kTierReplyFields; }
+
+/// The partitions that can lie in a bundle.
+template <class T>
+auto bundling_partitions(T& value) {
+  if constexpr (std::is_same_v<std::remove_const_t<T>, TierReply>)
+    return std::span(value.partitions);
+  else
+    return std::span<TierPartition>();
+}
 
 std::optional<Refusal> refuse_archive(const ClusterImage& image, const ArchiveCommand& command,
                                       const DecisionContext& context) {
@@ -53,19 +66,25 @@ Decision decide_archive(const ClusterImage& image, const ArchiveCommand& command
 template <class T>
 std::string encode_tier(const T& value) {
   ByteWriter out;
-  out.u8(kTierFormat);
+  const bool has_parts = std::ranges::any_of(bundling_partitions(value), &TierPartition::is_bundled);
+  out.u8(has_parts ? kBundledReplyFormat : kTierFormat);
   FieldWriter walk(out);
   tier_layout(value)(value, walk);
+  if (has_parts)
+    for (const TierPartition& one : bundling_partitions(value)) kBundlePartFields(one.part, walk);
   return std::string(as_text(out.view()));
 }
 
 template <class T>
 Result<T> decode_tier(ByteView bytes) {
   ByteReader in(bytes);
-  TRY(read_format(in, kTierFormat, "message about the bucket"));
+  const uint8_t newest = std::is_same_v<T, TierReply> ? kBundledReplyFormat : kTierFormat;
+  const uint8_t format = TRY(read_format(in, kTierFormat, newest, "message about the bucket"));
   T value;
   FieldReader walk(in);
   tier_layout(value)(value, walk);
+  if (format == kBundledReplyFormat)
+    for (TierPartition& one : bundling_partitions(value)) kBundlePartFields(one.part, walk);
   if (!in.done()) return fail(Errc::kCorrupt, "the message about the bucket is malformed");
   return value;
 }

@@ -72,6 +72,14 @@ inline constexpr auto kTierPartitionFields = [](auto& self, auto& walk) {
   walk("trouble", self.trouble);
 };
 
+/// In the later formats of replies and manifests, it follows the last field once for each partition.
+inline constexpr auto kBundlePartFields = [](auto& self, auto& walk) {
+  walk("bundle", self.bundle);
+  walk("position", self.position);
+  walk("size_bytes", self.size_bytes);
+  walk("base", self.base.value);
+};
+
 inline constexpr auto kTierQueueStartFields = [](auto& self, auto& walk) {
   walk("group", self.group);
   walk("topic", self.key.topic);

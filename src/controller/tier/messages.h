@@ -13,6 +13,15 @@ namespace taffrail {
 /// The tagged field of DescribeCluster and its response that carries it.
 inline constexpr uint32_t kTierTag = 10'041;
 
+/// A range of a bundle. It is an object of its own, with one partition's records from `base` to
+/// the cut.
+struct BundlePart {
+  uint64_t bundle = 0;  ///< 0: there is none.
+  int64_t position = 0;
+  int64_t size_bytes = 0;
+  Offset base = {};
+};
+
 /// A partition as its leader sees it, or as a backup has it.
 struct TierPartition {
   PartitionKey key = {};
@@ -34,6 +43,11 @@ struct TierPartition {
   std::string source_folder = {};
   bool is_repeated = false;  ///< A partial backup has taken it from an earlier one.
   std::string trouble = {};
+  BundlePart part = {};  ///< Only for a backup, and from format level 6 on.
+
+  bool is_bundled() const { return part.bundle != 0; }
+  /// The objects of the partition's own folder hold its records below this offset.
+  Offset unbundled_end() const { return is_bundled() ? part.base : end; }
 };
 
 struct TierQueueStart {

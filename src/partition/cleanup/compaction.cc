@@ -100,13 +100,13 @@ Offset Compaction::first_undecided() const {
   return p_.producers.oldest_open().value_or(Offset(INT64_MAX));
 }
 
-CompactionScan Compaction::scan_log(WallTime time) const {
+CompactionScan Compaction::scan_log(WallTime time, bool awaits_uploads) const {
   // Others are about to forget tombstones whose values this replica could still give to a reader.
   const Offset needed = is_erasure_late(time) ? Offset(INT64_MAX) : forget_below_;
   CompactionScan::Bounds bounds{p_.log.prefix_offset(), last_compactable(), first_undecided(),
                                 needed};
-  bounds.stable =
-      std::min({bounds.stable, p_.mirroring.compactable_end(), p_.tiering.compactable_end()});
+  bounds.stable = std::min(bounds.stable, p_.mirroring.compactable_end());
+  if (awaits_uploads) bounds.stable = std::min(bounds.stable, p_.tiering.compactable_end());
   // Without a compacted file, Retention::drop_leading_commands() deletes them for less.
   if (!p_.queues.table().empty() && p_.log.compacted()) bounds.commands_from = p_.log.first_index();
   CompactionScan scan(p_.config, bounds, p_.log.segment_bytes(), time.ms);
@@ -173,6 +173,9 @@ Result<> Compaction::check(Task& task) {
     return first < expired && first >= forget_below_ ? std::optional(expired) : std::nullopt;
   };
   const std::optional<Offset> forgettable = to_forget(p_.runtime.wall_now());
+  if (p_.owner.is_leader() && p_.tiering.compactable_end() < p_.log.committed_offset())
+    p_.tiering.holds_up_compaction =
+        scan_log(p_.runtime.wall_now(), /*awaits_uploads=*/false).is_due();
   if (!forgettable && !is_due(p_.runtime.wall_now())) return {};
   const WallTime cleared = TRY(obtain_clearance(task));
   if (const std::optional<Offset> still = to_forget(cleared); still && forgettable) {

@@ -54,7 +54,7 @@ class Compaction {
   Result<> check(Task& task);
   LogIndex last_compactable() const;
   Offset first_undecided() const;
-  CompactionScan scan_log(WallTime time) const;
+  CompactionScan scan_log(WallTime time, bool awaits_uploads = true) const;
   bool is_erasure_late(WallTime time) const;
   bool is_due(WallTime time) const;
   Result<WallTime> obtain_clearance(Task& task);

@@ -263,7 +263,7 @@ class Cut {
     const TopicRecord* topic = steward_.image().find_topic(entry.key.topic);
     // A leader names no object while it doubts that the bucket still has them.
     const bool has_objects = now.newest.random != 0;
-    const bool reaches = has_objects && now.newest.end >= entry.end;
+    const bool reaches = has_objects && (now.newest.end >= entry.end || now.is_bundled());
     // A compaction may have removed a value for a later one that a restore would lack or abort.
     const bool fits = now.uploaded_start <= entry.start && now.compacted_end <= entry.last_stable;
     if (topic == nullptr || !is_uploaded(steward_.image(), *topic)) {
@@ -308,6 +308,7 @@ class Cut {
     // stable, and so gets to see such a transaction and aborts it.
     now.last_stable = end < entry.end ? entry.start : entry.last_stable;
     now.end = end;
+    if (end < entry.end || entry.start == end) now.part = {};
     now.trouble.clear();
     entry = std::move(now);
     if (entry.is_borrowing) lacks_in(entry.key, "a restore is still copying its objects");

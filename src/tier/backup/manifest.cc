@@ -21,7 +21,10 @@ namespace {
 
 constexpr uint32_t kManifestMagic = 0x5446424B;  // "TFBK".
 constexpr uint8_t kManifestFormat = 1;
-constexpr uint8_t kWholeElsewhereFormat = 2;  // It has the same fields.
+// These are added to it.
+constexpr uint8_t kWholeElsewhereBit = 1;
+constexpr uint8_t kBundledBit = 2;
+constexpr int64_t kBundlePartBytesMax = 64 << 20;
 constexpr ByteCount kManifestHeadMax = 4_KiB;
 constexpr ByteCount kManifestPiece = 4_MiB;
 constexpr ByteCount kManifestMax = 128_MiB;
@@ -50,16 +53,18 @@ Result<ByteView> take_manifest_section(ByteView all, ByteReader& in) {
   return section;
 }
 
-Result<Manifest> take_manifest_head(ByteView all, ByteReader& in) {
+Result<Manifest> take_manifest_head(ByteView all, ByteReader& in, bool* has_parts = nullptr) {
   if (in.u32() != kManifestMagic) return fail(Errc::kCorrupt, "the object is not a backup");
   ByteReader head(TRY(take_manifest_section(all, in)));
-  const uint8_t format = TRY(read_format(head, kManifestFormat, kWholeElsewhereFormat, "backup"));
+  constexpr uint8_t kNewest = kManifestFormat + kWholeElsewhereBit + kBundledBit;
+  const int bits = TRY(read_format(head, kManifestFormat, kNewest, "backup")) - kManifestFormat;
+  if (has_parts != nullptr) *has_parts = (bits & kBundledBit) != 0;
   BackupRecord record;
   FieldReader walk(head);
   kBackupRecordFields(record, walk);
   if (!head.done() || record.time.ms < 0 || record.time.ms > kManifestTimeMaxMs)
     return fail(Errc::kCorrupt, "the head of the backup is malformed");
-  return Manifest{.backup = record, .is_whole_elsewhere = format == kWholeElsewhereFormat};
+  return Manifest{.backup = record, .is_whole_elsewhere = (bits & kWholeElsewhereBit) != 0};
 }
 
 bool is_consistent_manifest(const Manifest& manifest) {
@@ -70,6 +75,9 @@ bool is_consistent_manifest(const Manifest& manifest) {
   for (const TierPartition& p : manifest.partitions) {
     if (p.key.partition < 0 || p.key.partition >= sizes[p.key.topic]) return false;
     if (p.start < Offset(0) || p.last_stable < p.start || p.end < p.last_stable) return false;
+    if (p.is_bundled() && (p.part.base < p.start || p.part.base >= p.end || p.part.position < 0 ||
+                           p.part.size_bytes <= 0 || p.part.size_bytes > kBundlePartBytesMax))
+      return false;
     if (last != nullptr && p.key <= last->key) return false;
     last = &p;
   }
@@ -181,20 +189,27 @@ Slice encode_manifest(const Manifest& manifest) {
     section.clear();
   };
   out.u32(kManifestMagic);
-  section.u8(manifest.is_whole_elsewhere ? kWholeElsewhereFormat : kManifestFormat);
+  const bool has_parts = std::ranges::any_of(manifest.partitions, &TierPartition::is_bundled);
+  section.u8(kManifestFormat + (manifest.is_whole_elsewhere ? kWholeElsewhereBit : 0) +
+             (has_parts ? kBundledBit : 0));
   kBackupRecordFields(manifest.backup, walk);
   end_section();
   kManifestFields(manifest, walk);
+  if (has_parts)
+    for (const TierPartition& one : manifest.partitions) kBundlePartFields(one.part, walk);
   end_section();
   return Slice(out.view());
 }
 
 Result<Manifest> decode_manifest(ByteView bytes) {
   ByteReader in(bytes);
-  Manifest manifest = TRY(take_manifest_head(bytes, in));
+  bool has_parts = false;
+  Manifest manifest = TRY(take_manifest_head(bytes, in, &has_parts));
   ByteReader body(TRY(take_manifest_section(bytes, in)));
   FieldReader walk(body);
   kManifestFields(manifest, walk);
+  if (has_parts)
+    for (TierPartition& one : manifest.partitions) kBundlePartFields(one.part, walk);
   if (!body.done() || !in.done() || !is_consistent_manifest(manifest))
     return fail(Errc::kCorrupt, "the backup is malformed");
   return manifest;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
 #include "tier/backup/removal_steps.h"
 #include "tier/backup/rule.h"
 #include "tier/backup/steward.h"
@@ -51,7 +52,7 @@ class Lines {
       if (p.line == 0) continue;
       Last& last = last_[{p.key, p.line}];
       if (std::tie(last.time, last.backup) < std::tie(backup.time, backup.id))
-        last = {backup.time, backup.id, p.is_borrowing};
+        last = {backup.time, backup.id, p.is_borrowing || p.is_bundled()};
     }
   }
 
@@ -76,14 +77,13 @@ class Lines {
   struct Last {
     WallTime time;
     std::string backup;
-    bool is_borrowing = false;
+    bool has_others = false;  ///< It names records outside the folder of the line.
   };
 
   static Result<bool> is_purged(Task& task, const Steward& steward, const LineKey& line,
                                 const Last& last) {
     if (TRY(has_keys(task, steward, line_folder(steward, line)))) return false;
-    // A borrower may never have had an object of its own.
-    if (!last.is_borrowing) return true;
+    if (!last.has_others) return true;
     return has_keys(task, steward, mark_key(steward, last.backup, line));
   }
 
@@ -145,6 +145,25 @@ std::vector<std::string> removable_keys(Task& task, const Steward& steward, cons
       keys.push_back(listed->key);
   }
   return keys;
+}
+
+std::vector<std::string> removable_bundles(const RemovalRule& rule, const s3::Page& page) {
+  std::vector<std::string> keys;
+  for (const s3::Listed& one : page.objects) {
+    const auto bundle = parse_number<uint64_t>(one.key.substr(one.key.rfind('/') + 1), 16);
+    if (bundle && rule.allows_bundle(*bundle, one.modified)) keys.push_back(one.key);
+  }
+  return keys;
+}
+
+// Such a manifest may still land, and name bundles that are older than an expired backup.
+bool awaits_manifest(const ClusterImage& image, const Permission& permission) {
+  bool is_awaited = false;
+  for (const BackupRecord& one : backups_of(image)) {
+    if (one.is_expired && is_awaited) return true;
+    is_awaited |= !one.is_expired && !one.is_written && !permission.listed.contains(one.id);
+  }
+  return false;
 }
 
 TierFinding describe_kept(const Steward& steward, const Lines::Unused& one) {
@@ -247,9 +266,7 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
   TRY(report_kept(task, steward, lines, figures));
   TRY(check_none_lost(lost));
   if (expired.empty()) return {};
-  TRY(steward.list(task, steward.archive.name + "/", false, [&](s3::Page& page) -> Result<> {
-    pause();
-    const std::vector<std::string> keys = removable_keys(task, steward, rule, page);
+  const auto remove = [&](const std::vector<std::string>& keys) -> Result<> {
     if (keys.empty()) return {};
     TRY(obtain_permission(task, steward));
     for (const BackupRecord& one : backups_of(steward.image()))
@@ -258,6 +275,14 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
     TRY(remove_keys(task, steward, keys));
     figures.removed_objects += keys.size();
     return {};
+  };
+  // The bundles go before the first pause, in which a backup may be taken.
+  if (!awaits_manifest(steward.image(), permission))
+    TRY(steward.list(task, bundles_folder(steward.archive.name), false,
+                     [&](s3::Page& page) { return remove(removable_bundles(rule, page)); }));
+  TRY(steward.list(task, steward.archive.name + "/", false, [&](s3::Page& page) {
+    pause();
+    return remove(removable_keys(task, steward, rule, page));
   }));
   return remove_keys(task, steward, expired);
 }

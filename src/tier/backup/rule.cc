@@ -14,6 +14,7 @@ bool lies_below(const ObjectId& id, int64_t generation, Offset start) {
 void RemovalRule::add_expired(const Manifest& manifest, WallTime dated) {
   // It tells of another history, in which records may have been deleted that this one has.
   if (manifest.backup.is_claimed) return;
+  last_expired_ = std::max(last_expired_, dated);
   for (const TopicId& topic : manifest.deleted) deleted_[topic] = std::max(deleted_[topic], dated);
   for (const TierPartition& p : manifest.partitions) {
     if (p.is_repeated) continue;  // It is older than its date.
@@ -25,6 +26,7 @@ void RemovalRule::add_expired(const Manifest& manifest, WallTime dated) {
 void RemovalRule::add_remaining(const Manifest& manifest) {
   for (const TierPartition& p : manifest.partitions) {
     if (p.is_borrowing) borrowed_.insert(p.line);
+    if (p.is_bundled()) bundles_.insert(p.part.bundle);
     Offset start = p.start;
     Offset end = p.newest.end;
     if (end <= start) continue;
@@ -67,6 +69,11 @@ bool RemovalRule::allows(const ObjectKey& object, WallTime modified,
   return present->leader != kNoBroker &&
          (present->line != object.line ||
           lies_below(object.id, present->generation, present->start));
+}
+
+// The date spares the bundles of a copy of the cluster, whose first manifest is yet to come.
+bool RemovalRule::allows_bundle(uint64_t bundle, WallTime modified) const {
+  return modified < last_expired_ && !bundles_.contains(bundle);
 }
 
 }  // namespace taffrail::tier::backup

@@ -21,6 +21,8 @@ class RemovalRule {
   /// `modified` is by the store's clock too. `present` is null if the metadata has no such
   /// partition, and otherwise the report of its leader, with kNoBroker if none has answered.
   bool allows(const ObjectKey& object, WallTime modified, const TierPartition* present) const;
+  /// Ask only while this leader takes no backup, whose bundles no manifest would name yet.
+  bool allows_bundle(uint64_t bundle, WallTime modified) const;
 
  private:
   /// All of a line that lay below this generation and start was deleted before `dated`.
@@ -39,6 +41,8 @@ class RemovalRule {
   /// would let a kept backup protect everything that was written after it.
   std::map<std::pair<LineKey, int64_t>, std::map<Offset, Offset>> covered_;
   std::set<uint64_t> borrowed_;
+  std::set<uint64_t> bundles_;
+  WallTime last_expired_;
 };
 
 }  // namespace taffrail::tier::backup

@@ -126,6 +126,12 @@ std::string name_of(uint64_t line, const ObjectId& id) {
                      id.random);
 }
 
+std::string bundles_folder(const std::string& archive) { return archive + "/bundles/"; }
+
+std::string bundle_key(const std::string& archive, uint64_t bundle) {
+  return fmt::format("{}{:016x}", bundles_folder(archive), bundle);
+}
+
 std::optional<ObjectKey> parse_key(std::string_view key) {
   const std::vector<std::string_view> path = split_at(key, "/");
   if (path.size() != 5) return std::nullopt;
@@ -163,6 +169,12 @@ Result<Footer> read_footer(Task& task, s3::Bucket& bucket, const std::string& fo
     return fail(Errc::kCorrupt,
                 fmt::format("{} holds the object {}", key, name_of(footer->line, footer->id)));
   return footer;
+}
+
+Result<Slice> read_blocks(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
+                          const ObjectId& id, const Block& first, ByteCount size,
+                          Instant deadline) {
+  return TRY(bucket.get(task, folder + name_of(line, id), first.position, size, deadline)).bytes;
 }
 
 Result<std::vector<Slice>> split_block(const Block& block, const Slice& bytes) {

@@ -23,6 +23,9 @@ std::string name_of(uint64_t line, const ObjectId& id);
 /// ended.
 inline constexpr uint64_t kTailBits = uint64_t{0xFFFF'FFFF} << 32;
 inline bool is_tail(const ObjectId& id) { return id.random >= kTailBits; }
+/// "ARCHIVE/bundles/". A bundle is a series of small objects, of any partitions, for one backup.
+std::string bundles_folder(const std::string& archive);
+std::string bundle_key(const std::string& archive, uint64_t bundle);
 struct ObjectKey {
   PartitionKey partition = {};
   uint64_t line = 0;
@@ -46,6 +49,8 @@ struct Footer {
   AbortedRanges aborted = {};      ///< All that overlap the object.
   std::vector<TierRow> rows = {};  ///< The table, which ends with this object.
   ByteCount object_bytes = 0;      ///< It is not stored.
+
+  Offset first() const { return blocks.front().base; }
 };
 
 // Errors of all: kCorrupt, kUnsupported, and those of the bucket.
@@ -54,6 +59,9 @@ Result<Footer> parse_object(ByteView bytes);
 /// Also checks that the footer has this name.
 Result<Footer> read_footer(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
                            const ObjectId& id, Instant deadline);
+/// `size` unchecked bytes from the beginning of `first` on.
+Result<Slice> read_blocks(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
+                          const ObjectId& id, const Block& first, ByteCount size, Instant deadline);
 /// Checks a block's bytes, and returns its batches.
 Result<std::vector<Slice>> split_block(const Block& block, const Slice& bytes);
 

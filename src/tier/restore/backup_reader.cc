@@ -23,6 +23,14 @@ constexpr size_t kKeptFootersMax = 8;
 /// Bytes may have been damaged on their way.
 constexpr int kReadsOfDamage = 3;
 
+template <class Read>
+auto unless_garbled(const Read& read) {
+  auto got = read();
+  for (int reads = 1; reads < kReadsOfDamage && !got && got.error().code == Errc::kCorrupt; ++reads)
+    got = read();
+  return got;
+}
+
 Slice empty_batch_before(Offset end, int64_t timestamp_ms) {
   BatchBuilder empty({.max_timestamp_ms = timestamp_ms,
                       .base_offset = Offset(end.value - 1),
@@ -99,12 +107,44 @@ class BackupReader::Finder {
     std::shared_ptr<const Footer> footer;
     Offset next = {};
     Error why = {};
+    Slice bytes = {};  ///< The whole object, if it is a part of a bundle.
   };
 
   Finder(Task& task, const BackupReader& backup, const TierPartition& of, bool may_search)
       : task_(task), backup_(backup), of_(of), may_search_(may_search) {}
 
   Result<Found> find(Offset at) {
+    if (at >= of_.unbundled_end()) return find_part();
+    Found found = TRY(find_object(at));
+    found.next = std::min(found.next, of_.unbundled_end());
+    return found;
+  }
+
+  /// Visits up to `most` blocks of the object, from `from` on and below `end`. Returns their end.
+  Result<Offset> read(const Found& object, Offset from, Offset end, size_t most,
+                      const Visit& visit) const;
+
+  std::optional<Error> table_loss;
+
+ private:
+  Result<Found> find_part() const {
+    const auto bucket = TRY(backup_.shard_.buckets().open(task_, backup_.source_));
+    const std::string key = bundle_key(backup_.archive_, of_.part.bundle);
+    const auto read = [&]() -> Result<Found> {
+      const s3::Part got = TRY(bucket->get(task_, key, static_cast<ByteCount>(of_.part.position),
+                                           static_cast<ByteCount>(of_.part.size_bytes), soon()));
+      const Result<Footer> footer = parse_object(got.bytes);
+      if (!footer) return fail(footer.error(), key);
+      if (footer->line != of_.line || footer->first() != of_.part.base || footer->id.end != of_.end)
+        return fail(Errc::kCorrupt, key + " holds other records");
+      return Found{.footer = std::make_shared<const Footer>(*footer), .bytes = got.bytes};
+    };
+    Result<Found> found = unless_garbled(read);
+    if (found || !means_damage(found.error())) return found;
+    return Found{nullptr, of_.end, found.error()};
+  }
+
+  Result<Found> find_object(Offset at) {
     const Result<TierRow> row = row_of(at);
     if (!row && may_search_ && means_damage(row.error())) {
       table_loss = row.error();
@@ -117,9 +157,8 @@ class BackupReader::Finder {
     return Found{nullptr, row->end, footer.error()};
   }
 
-  std::optional<Error> table_loss;
+  Instant soon() const { return backup_.shard_.broker().runtime().now() + kStepTime; }
 
- private:
   Result<TierRow> row_of(Offset at) {
     if (!newest_) newest_ = footers_(of_.newest);
     if (!*newest_) return std::unexpected(newest_->error());
@@ -144,8 +183,7 @@ class BackupReader::Finder {
     std::string prefix = folder_of(backup_.archive_, of_.key) + name_of(of_.line, of_.newest);
     prefix.resize(prefix.find('-', prefix.rfind('/')));
     std::vector<ObjectId> ids;
-    const auto soon = [this] { return backup_.shard_.broker().runtime().now() + kStepTime; };
-    for (const std::string& name : TRY(bucket->keys(task_, prefix, soon)))
+    for (const std::string& name : TRY(bucket->keys(task_, prefix, [this] { return soon(); })))
       if (const auto key = parse_key(name); key && !is_tail(key->id)) ids.push_back(key->id);
     std::ranges::stable_sort(ids, {}, &ObjectId::end);
     listed_ = std::move(ids);
@@ -225,21 +263,16 @@ FooterSource BackupReader::footers(Task& task, const TierPartition& of) const {
       return read_footer(task, bucket, folder, of.line, id,
                          shard_.broker().runtime().now() + kStepTime);
     };
-    Result<Footer> read = fetch<Footer>(task, of, get);
-    for (int reads = 1; reads < kReadsOfDamage && !read && read.error().code == Errc::kCorrupt;
-         ++reads)
-      read = fetch<Footer>(task, of, get);
-    Footer found = TRY(std::move(read));
+    Footer found = TRY(unless_garbled([&] { return fetch<Footer>(task, of, get); }));
     if (kept.size() == kKeptFootersMax) kept.clear();
     return kept.emplace_back(std::make_shared<const Footer>(std::move(found)));
   };
 }
 
-Result<Offset> BackupReader::read_blocks(Task& task, const TierPartition& of, const Footer& footer,
-                                         Offset from, Offset end, size_t most,
-                                         const Visit& visit) const {
-  const std::string name = name_of(of.line, footer.id);
-  const std::string key = folder_of(archive_, of.key) + name;
+Result<Offset> BackupReader::Finder::read(const Found& object, Offset from, Offset end, size_t most,
+                                          const Visit& visit) const {
+  const Footer& footer = *object.footer;
+  const std::string key = folder_of(backup_.archive_, of_.key) + name_of(of_.line, footer.id);
   std::vector<Block> blocks;
   for (const Block& block : footer.blocks)
     if (block.end > from && block.base < end && blocks.size() < most) blocks.push_back(block);
@@ -247,15 +280,15 @@ Result<Offset> BackupReader::read_blocks(Task& task, const TierPartition& of, co
     return fail(Errc::kCorrupt, fmt::format("{} lacks offset {}", key, from.value));
   const ByteCount first = blocks.front().position;
   const ByteCount size = blocks.back().position + blocks.back().size_bytes - first;
-  const std::shared_ptr<void> memory = TRY(shard_.reserve(task, size));
-  const s3::Part got =
-      TRY(fetch<s3::Part>(task, of, [&](s3::Bucket& bucket, const std::string& folder) {
-        return bucket.get(task, folder + name, first, size,
-                          shard_.broker().runtime().now() + kStepTime);
-      }));
-  if (got.bytes.size() != size) return fail(Errc::kCorrupt, key + " is too short");
+  const std::shared_ptr<void> memory = TRY(backup_.shard_.reserve(task_, size));
+  const auto get = [&](s3::Bucket& bucket, const std::string& folder) {
+    return read_blocks(task_, bucket, folder, of_.line, footer.id, blocks.front(), size, soon());
+  };
+  const Slice got = object.bytes.empty() ? TRY(backup_.fetch<Slice>(task_, of_, get))
+                                         : object.bytes.sub(first, size);
+  if (got.size() != size) return fail(Errc::kCorrupt, key + " is too short");
   for (const Block& block : blocks) {
-    const Slice bytes = got.bytes.sub(block.position - first, block.size_bytes);
+    const Slice bytes = got.sub(block.position - first, block.size_bytes);
     const Result<Offset> next = visit_block(block, bytes, from, end, visit);
     if (!next) return fail(next.error(), key);
     from = *next;
@@ -286,8 +319,7 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
     const Visit resolving = [&](const Slice& batches) -> Result<> {
       return visit(TRY(without_transactions(batches, *found.footer)));
     };
-    at = TRY(read_blocks(task, of, *found.footer, at, next_gap, kReadBlocksMax,
-                         next_gap < of.end ? resolving : visit));
+    at = TRY(finder.read(found, at, next_gap, kReadBlocksMax, next_gap < of.end ? resolving : visit));
   }
   return {};
 }
@@ -302,9 +334,9 @@ Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at, I
     if (finder.table_loss && std::exchange(has_table, false))
       found.insert(found.begin(), {of.start, of.start, finder.table_loss->message});
     if (const auto footer = object.footer) {
-      Result<Offset> next = read_blocks(task, of, *footer, at, of.end, kReadBlocksMax, ignore);
+      Result<Offset> next = finder.read(object, at, of.end, kReadBlocksMax, ignore);
       for (int reads = 0; reads < kReadsOfDamage && !next && means_damage(next.error()); ++reads)
-        next = read_blocks(task, of, *footer, at, of.end, 1, ignore);
+        next = finder.read(object, at, of.end, 1, ignore);
       if (next || !means_damage(next.error())) {
         at = TRY(next);
         continue;
@@ -327,7 +359,7 @@ Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at, I
 
 // A later object would show a transaction as committed that the promotion has to abort (I-O3).
 Result<TierState> BackupReader::borrowable(Task& task, const TierPartition& of) const {
-  Offset end = std::min(of.last_stable, of.end);
+  Offset end = std::min(of.last_stable, of.unbundled_end());
   // A table can borrow from only one folder, and has no gaps.
   if (end <= of.start || of.is_borrowing || !gaps(of.key).empty()) return TierState{};
   const FooterSource footer_of = footers(task, of);

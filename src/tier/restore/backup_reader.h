@@ -56,9 +56,6 @@ class BackupReader {
  private:
   class Finder;
 
-  /// Visits up to `most` blocks of one object, from `from` on and below `end`. Returns their end.
-  Result<Offset> read_blocks(Task& task, const TierPartition& of, const Footer& footer, Offset from,
-                             Offset end, size_t most, const Visit& visit) const;
   /// Calls `get` with the bucket and the folder that have an object of the partition.
   template <class T>
   Result<T> fetch(Task& task, const TierPartition& of,

@@ -48,7 +48,9 @@ Result<Partition*> UploadJob::led() const {
   return partition;
 }
 
-void UploadJob::want(const TierPartition& cut) {
+void UploadJob::want(Partition& partition, int64_t number, const TierPartition& cut) {
+  // Only the backup of its own cut keeps a bundle from being removed.
+  if (std::exchange(cut_number_, number) != number || cut_ != cut.end) choose_bundle(partition);
   if (std::exchange(cut_, cut.end) != cut.end) cut_since_ = runtime_.now();
   cut_start_ = cut.start;
   cut_stable_ = cut.last_stable;
@@ -68,8 +70,11 @@ bool UploadJob::may_upload(const Partition& partition) const {
   const Mirroring& mirroring = partition.mirroring();
   const bool is_restoring = mirroring.role() == MirrorRole::kFollowing &&
                             mirroring.wanted().origin() != CopyOrigin::kMirror;
-  return belongs_in_bucket() && !is_restoring &&
-         !(partition.config().is_tiered && partition.config().is_copy_disabled);
+  // Later backups must not lack the records that a bundle already had when the uploads stopped.
+  const bool is_stopped =
+      is_copy_stopped(partition) &&
+      first_to_upload(partition) >= std::min(bundled_end_, partition.view().last_stable);
+  return belongs_in_bucket() && !is_restoring && !is_stopped;
 }
 
 bool UploadJob::is_damaged(const Partition& partition) const {
@@ -109,7 +114,7 @@ bool UploadJob::needs_generation(const Partition& partition) const {
       table->rows.front().base > start || is_damaged(partition))
     return true;
   // From here on the table is valid, and only holds records that compaction has removed.
-  const bool would_pass_cut = cut_ > table->uploaded_end() || cut_ < log.prefix_offset();
+  const bool would_pass_cut = (cut_ > table->uploaded_end() && !part_) || cut_ < log.prefix_offset();
   if (!log.compacted() || (would_pass_cut && runtime_.now() < cut_asked_ + kCutAskedFor))
     return false;
   if (log.prefix_offset() <= table->compacted_end && compacted_at_ms(log) <= table->began_ms)
@@ -121,12 +126,14 @@ bool UploadJob::needs_generation(const Partition& partition) const {
 bool UploadJob::needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const {
   const ReadView view = partition.view();
   if (from >= view.last_stable) return false;
+  if (is_copy_stopped(partition)) return from < bundled_end_;
+  const bool is_in_cut =
+      (from < cut_ && cut_ <= view.last_stable) || (from < cut_stable_ && is_cut_overdue());
   const auto stable_bytes = static_cast<__int128>(waiting_bytes) * (view.last_stable - from) /
                             (view.high_watermark - from);
   return (stable_bytes >= broker_.config().tier.object_bytes &&
           from < partition.tiering().end_of_lag(runtime_.wall_now())) ||
-         (from < cut_ && cut_ <= view.last_stable) || (from < cut_stable_ && is_cut_overdue()) ||
-         from < partition.tiering().awaited_end();
+         (is_in_cut && !uses_bundle(partition)) || from < partition.tiering().awaited_end();
 }
 
 // Records that arrive expired would otherwise get an object for each round trip. They wait as long
@@ -214,7 +221,8 @@ bool UploadJob::is_due(Partition& partition, bool may_only_check) {
   const bool is_held_up = facts.may_upload && from == partition.view().last_stable && from < high &&
                           tiering.waiting_bytes >= object_bytes;
   const bool lacks_cut =
-      facts.may_upload && from < std::min(cut_, high) && !has_tail_to_cut(partition);
+      facts.may_upload && from < std::min(cut_, high) && !has_tail_to_cut(partition) &&
+      !(part_ && uses_bundle(partition));
   if (!uploads && !is_held_up && !lacks_cut)
     behind_since_.reset();
   else if (!behind_since_)

@@ -36,6 +36,7 @@ struct UploadContext {
   std::string archive = {};  ///< Empty until it has its marker.
   int64_t bytes_per_second = INT64_MAX;
   Instant sends_from = {};
+  bool may_bundle = false;  ///< Every broker can read bundles.
   bool drops_for_moves = false;
   bool is_disk_short = false;
   uint64_t uploaded_bytes = 0;
@@ -44,6 +45,10 @@ struct UploadContext {
   Precedents precedents = {};
   RefusedTurns refused = {};
 
+  /// Waits for the turn of so many bytes within the rate.
+  Result<> pace(Task& task, ByteCount size_bytes);
+  /// The deadline of a PUT that begins now.
+  Instant deadline_of_put(ByteCount size_bytes) const;
   void free_idle_buffers() { std::erase_if(buffers, std::mem_fn(&Slice::unique)); }
   /// The time between two looks at a partition, two drops, or two attempts.
   Duration pause() const { return std::min(1_s, shard.broker().config().housekeeping_interval); }
@@ -56,10 +61,32 @@ class UploadJob {
 
   /// Errors: kNotLeader once the leadership has ended, or the cluster has another archive.
   Result<Partition*> led() const;
-  /// A backup needs the records from the start to the end of `cut`.
-  void want(const TierPartition& cut);
+  /// The backup's cut `number` needs the records from the start to the end of `cut`.
+  void want(Partition& partition, int64_t number, const TierPartition& cut);
   /// Lets `report` name the tail, if only that reaches the cut.
   void offer_tail(const Partition& partition, TierPartition& report) const;
+
+  // bundling.cc
+  /// A partition's records for the present cut, as an object for a bundle.
+  struct Part {
+    int64_t cut = 0;  ///< Its number.
+    Offset end = {};
+    int64_t generation = 0;
+    Slice bytes = {};
+    BundlePart place = {};
+  };
+  /// Whether the present cut waits for a bundle with read_part().
+  bool needs_bundle(const Partition& partition) const;
+  int64_t cut_number() const { return cut_number_; }
+  /// Errors: kBusy if the records are too many after all, and those of the log.
+  Result<Part> read_part(Task& task);
+  /// Without a part, the partition gets an object of its own for that cut.
+  void set_part(int64_t cut, std::optional<Part> part);
+  /// Lets `report` name the part, if only that reaches the cut.
+  void offer_part(const Partition& partition, TierPartition& report) const;
+  /// Lets `report` count the records of the last part as uploaded.
+  void count_part(TierPartition& report) const;
+
   /// Whether run() has something to do. A check alone counts only if `may_only_check`.
   bool is_due(Partition& partition, bool may_only_check);
   /// Does a part of the work. After a failure, nothing is due for a while.
@@ -77,7 +104,8 @@ class UploadJob {
   /// Empty unless the last check has found an object damaged or missing.
   const std::string& damage() const { return damage_; }
 
-  bool is_queued = false;  ///< For the scheduler.
+  bool is_queued = false;    ///< For the scheduler.
+  bool is_bundling = false;  ///< For the Bundler.
 
  private:
   struct Put {
@@ -130,6 +158,11 @@ class UploadJob {
   bool needs_tail(const Partition& partition) const;
   Result<> upload_tail(Task& task);
 
+  // bundling.cc
+  void choose_bundle(Partition& partition);
+  /// Whether a bundle serves the present cut, or is going to.
+  bool uses_bundle(const Partition& partition) const;
+
   // objects.cc
   Instant deadline() const;
   uint64_t draw();
@@ -167,6 +200,12 @@ class UploadJob {
   Offset cut_stable_;
   Instant cut_since_;
   Instant cut_asked_;
+  int64_t cut_number_ = 0;
+  bool has_chosen_bundle_ = false;  ///< For the present cut.
+  std::optional<Part> part_;        ///< Likewise, once the bundle is stored. It has no bytes.
+  Offset bundled_end_;              ///< That of the last part.
+  int64_t bundled_bytes_ = 0;       ///< Its size.
+  ByteCount bundle_cost_ = 0;       ///< What the parts since the last object count for.
   std::optional<Tail> tail_;
   int64_t moved_revision_ = 0;
   Offset moved_end_;         ///< The uploaded end when the last move began.
@@ -187,11 +226,33 @@ class UploadJob {
   Scope puts_;
 };
 
+/// Stores the parts of one shard's partitions in few objects, which only backups name.
+class Bundler {
+ public:
+  explicit Bundler(UploadContext& context) : context_(context) {}
+  /// The job needs a bundle.
+  void add(std::shared_ptr<UploadJob> job);
+  void stop(Task& task);
+
+ private:
+  void run(Task& task);
+  Result<> fill_and_store(Task& task);
+  Result<> store(Task& task, const std::string& key, Slice bytes);
+
+  UploadContext& context_;
+  std::deque<std::shared_ptr<UploadJob>> queue_;
+  bool is_running_ = false;
+  Scope scope_;
+};
+
 /// A backup that waits asks again within this time.
 inline constexpr Duration kCutAskedFor = 5_s;
 /// After so many objects, other partitions and local retention get their turn.
 inline constexpr int kObjectsOfTurnMax = 16;
 
+inline bool is_copy_stopped(const Partition& partition) {
+  return partition.config().is_tiered && partition.config().is_copy_disabled;
+}
 Offset first_to_upload(const Partition& partition);
 /// The size of the committed batches from `from` on, to within a chunk. It walks the whole log.
 int64_t local_bytes_from(const Log& log, Offset from);

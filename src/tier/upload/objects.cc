@@ -39,6 +39,20 @@ int64_t compacted_at_ms(const Log& log) {
   return log.compacted() ? log.compacted()->state().compacted_at_ms : 0;
 }
 
+Result<> UploadContext::pace(Task& task, ByteCount size_bytes) {
+  Runtime& runtime = shard.broker().runtime();
+  // The rate may be raised meanwhile.
+  while (runtime.now() < sends_from)
+    TRY(runtime.sleep_until(task, std::min(sends_from, runtime.now() + 1_s)));
+  sends_from = runtime.now() + 1_s * static_cast<int64_t>(size_bytes) / bytes_per_second;
+  return {};
+}
+
+Instant UploadContext::deadline_of_put(ByteCount size_bytes) const {
+  return shard.broker().runtime().now() + kUploadStepMax +
+         Duration::from_ms(static_cast<int64_t>(size_bytes / kSlowestPutBytesPerMs));
+}
+
 Instant UploadJob::deadline() const { return runtime_.now() + kUploadStepMax; }
 
 uint64_t UploadJob::draw() {
@@ -289,7 +303,8 @@ Result<std::shared_ptr<UploadJob::Put>> UploadJob::begin_put(Task& task, TierSta
   if (from < table.compacted_end) TRY(led())->tiering().compacts_from = runtime_.now() + 10_min;
   auto memory = TRY(context_.shard.reserve(task, max));
   const ReadView view = TRY(led())->view();
-  const Offset limit = is_of_tail ? view.high_watermark : view.last_stable;
+  Offset limit = is_of_tail ? view.high_watermark : view.last_stable;
+  if (is_copy_stopped(*TRY(led())) && from < bundled_end_) limit = std::min(limit, bundled_end_);
   const bool ends_at_cut = from < cut_ && table.compacted_end <= cut_;
   ObjectWriter object(from, config.block_bytes, max, broker_.shard_clearances().stamp(),
                       buffer_for_object(context_, max));
@@ -346,11 +361,7 @@ Result<> UploadJob::read_log(Task& task, ObjectWriter& object, Offset end, ByteC
 Result<> UploadJob::put(Task& task, const TierState& table, Slice bytes) {
   const TierRow& row = table.rows.back();
   const ByteCount size = bytes.size();
-  // The rate may be raised meanwhile.
-  while (runtime_.now() < context_.sends_from)
-    TRY(runtime_.sleep_until(task, std::min(context_.sends_from, runtime_.now() + 1_s)));
-  context_.sends_from =
-      runtime_.now() + 1_s * static_cast<int64_t>(size) / context_.bytes_per_second;
+  TRY(context_.pace(task, size));
   const std::shared_ptr<s3::Bucket> bucket = TRY(own_bucket(task));
   const std::string folder = folder_of(archive_, key_);
   const std::string name = name_of(table.line, row.object);
@@ -360,8 +371,8 @@ Result<> UploadJob::put(Task& task, const TierState& table, Slice bytes) {
               key_.text(), name)
         .about(subject::offsets(key_.text(), row.base.value, row.end.value - 1));
   });
-  const Duration sending = Duration::from_ms(static_cast<int64_t>(size / kSlowestPutBytesPerMs));
-  const Result<> sent = bucket->put(task, folder + name, std::move(bytes), deadline() + sending);
+  const Result<> sent =
+      bucket->put(task, folder + name, std::move(bytes), context_.deadline_of_put(size));
   if (sent && std::exchange(refusal_, std::nullopt)) context_.refused = {};
   if (!sent && sent.error().code == Errc::kRefused) {
     refusal_ = sent.error();
@@ -393,6 +404,7 @@ Result<> UploadJob::commit(Task& task, const TierState& table, bool settles) {
   Result<> done = settles ? tiering.settle(task, term_, edit, deadline())
                           : tiering.change(task, term_, edit, deadline());
   if (settles) is_counted_ = false;
+  if (done) bundle_cost_ = 0;
   if (done && (settles || is_new)) is_renewed_ = true;
   // I-O3: until the new table is applied, a backup would be given the damaged one.
   if (done && is_new) {

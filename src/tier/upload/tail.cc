@@ -27,6 +27,7 @@ bool UploadJob::is_cut_overdue() const {
 bool UploadJob::needs_tail(const Partition& partition) const {
   const ReadView view = partition.view();
   if (cut_ <= view.last_stable || cut_ > view.high_watermark || !is_cut_overdue()) return false;
+  if (uses_bundle(partition) || is_copy_stopped(partition)) return false;
   const Offset from = first_to_upload(partition);
   // The partition's own table has to come as far as it can first.
   if (from < cut_stable_ || from < partition.log().prefix_offset() ||

@@ -7,6 +7,7 @@
 #include "api/trash.h"
 #include "base/internal_topics.h"
 #include "controller/configs/config_layers.h"
+#include "controller/configs/features.h"
 #include "partition/tier/coverage.h"
 #include "security/identity.h"
 #include "tier/upload/job.h"
@@ -52,6 +53,7 @@ class Uploader final : public Part {
 
   UploadContext context_;
   BrokerContext& broker_;
+  Bundler bundler_{context_};
   std::map<PartitionKey, Job> jobs_;
   std::deque<Job> queue_;
   std::vector<Job> running_;
@@ -71,6 +73,7 @@ void Uploader::on_applied() {
   const int64_t all = set == configs.end() ? INT64_MAX : config_number(set->second);
   const int64_t rate = std::max<int64_t>(all / broker_.runtime().shard_count(), 1);
   if (std::exchange(context_.bytes_per_second, rate) != rate) context_.sends_from = {};
+  context_.may_bundle = feature_level(image, kFormatVersion) >= kDeliveryFormatLevel;
   context_.drops_for_moves = is_config_true(configs, "follower.fetch.last.tiered.offset.enable");
   has_new_metadata_ = true;
   if (!std::exchange(is_started_, true))
@@ -169,13 +172,19 @@ Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
       continue;
     on_partition(*partition);
     const auto job = jobs_.find(key);
-    if (job != jobs_.end() && uploads) job->second->want(*named[key]);
+    if (job != jobs_.end() && uploads) job->second->want(*partition, request.cut, *named[key]);
     if (job != jobs_.end()) consider(job->second, uploads);
     TierPartition& out = reply.partitions.emplace_back(describe_partition(*partition));
     out.trouble = job != jobs_.end() ? job->second->trouble(*partition)
                                      : "its leader does not have the setting tier.url";
-    if (!uploads || job == jobs_.end()) continue;
-    job->second->offer_tail(*partition, out);
+    if (job == jobs_.end()) continue;
+    if (!uploads) {
+      job->second->count_part(out);
+      continue;
+    }
+    if (job->second->needs_bundle(*partition)) bundler_.add(job->second);
+    job->second->offer_part(*partition, out);
+    if (!out.is_bundled()) job->second->offer_tail(*partition, out);
     // A backup must not call itself whole on the word of a table whose objects may be gone.
     if (job->second->is_provisional(*partition))
       out.newest = {};
@@ -214,8 +223,9 @@ void Uploader::count(TierFigures& figures) const {
   for (const auto& [key, job] : jobs_) {
     const Partition* partition = job->led().value_or(nullptr);
     if (partition == nullptr) continue;
-    if (job->belongs_in_bucket())
-      figures.waiting_bytes += describe_partition(*partition).waiting_bytes;
+    TierPartition report = describe_partition(*partition);
+    job->count_part(report);
+    if (job->belongs_in_bucket()) figures.waiting_bytes += report.waiting_bytes;
     figures.partitions_behind += job->is_behind() ? 1 : 0;
     figures.damaged_objects += describe_damage(*partition, *job).empty() ? 0 : 1;
   }
@@ -224,6 +234,7 @@ void Uploader::count(TierFigures& figures) const {
 void Uploader::stop(Task& task) {
   scope_.cancel();
   for (const Job& job : running_) job->cancel();
+  bundler_.stop(task);
   scope_.join(task);
 }
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "base/text/numbers.h"
+#include "controller/configs/features.h"
+#include "tier/backup/eraser.h"
 #include "tier/backup/removal_steps.h"
 #include "tier/backup/rule.h"
 #include "tier/backup/steward.h"
@@ -256,11 +258,13 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
     if (needed.contains(one.id)) one.is_expired = false;
     if (one.is_expired) expired.push_back(backups_folder(steward.archive.name) + one.id);
   }
+  const int64_t retention_ms = backup_retention(steward.image()).ms();
   RemovalRule rule;
   Lines lines;
   const auto lost = TRY(read_each(task, steward, backups, [&](const Manifest& manifest) {
     lines.add(manifest);
-    if (!manifest.backup.is_expired) return rule.add_remaining(manifest);
+    const bool expires_soon = permission.time.ms - manifest.backup.time.ms > retention_ms / 4 * 3;
+    if (!manifest.backup.is_expired) return rule.add_remaining(manifest, expires_soon);
     rule.add_expired(manifest, permission.listed.at(manifest.backup.id));
   }));
   TRY(report_kept(task, steward, lines, figures));
@@ -280,11 +284,17 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
   if (!awaits_manifest(steward.image(), permission))
     TRY(steward.list(task, bundles_folder(steward.archive.name), false,
                      [&](s3::Page& page) { return remove(removable_bundles(rule, page)); }));
+  Eraser eraser(steward, rule, figures, pause);
+  // An earlier release would not find a remainder.
+  const bool erases = feature_level(steward.image(), kFormatVersion) >= kDeliveryFormatLevel;
   TRY(steward.list(task, steward.archive.name + "/", false, [&](s3::Page& page) {
     pause();
+    if (erases)
+      for (const s3::Listed& one : page.objects) eraser.see(task, one);
     return remove(removable_keys(task, steward, rule, page));
   }));
-  return remove_keys(task, steward, expired);
+  TRY(remove_keys(task, steward, expired));
+  return eraser.erase(task, remove);
 }
 
 }  // namespace taffrail::tier::backup

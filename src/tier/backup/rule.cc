@@ -5,8 +5,11 @@
 namespace taffrail::tier::backup {
 namespace {
 
-bool lies_below(const ObjectId& id, int64_t generation, Offset start) {
-  return std::pair(id.generation, id.end) <= std::pair(generation, start);
+constexpr Offset kAllOffsets{INT64_MAX};
+
+/// What a line with this generation and start has deleted of the object's generation.
+Offset deleted_below(const ObjectId& id, int64_t generation, Offset start) {
+  return id.generation < generation ? kAllOffsets : id.generation == generation ? start : Offset(0);
 }
 
 }  // namespace
@@ -23,8 +26,13 @@ void RemovalRule::add_expired(const Manifest& manifest, WallTime dated) {
   }
 }
 
-void RemovalRule::add_remaining(const Manifest& manifest) {
+void RemovalRule::add_remaining(const Manifest& manifest, bool expires_soon) {
   for (const TierPartition& p : manifest.partitions) {
+    if (expires_soon) {
+      Evidence& known = coming_[{p.key, p.line}];
+      if (std::pair(known.generation, known.start) < std::pair(p.generation, p.start))
+        known = {{}, p.generation, p.start};
+    }
     if (p.is_borrowing) borrowed_.insert(p.line);
     if (p.is_bundled()) bundles_.insert(p.part.bundle);
     Offset start = p.start;
@@ -40,35 +48,42 @@ void RemovalRule::add_remaining(const Manifest& manifest) {
   }
 }
 
-WallTime RemovalRule::deleted_before(const ObjectKey& object) const {
-  if (const auto topic = deleted_.find(object.partition.topic); topic != deleted_.end())
-    return topic->second;
-  const auto shown = evidence_.find({object.partition, object.line});
-  if (shown == evidence_.end()) return {};
-  const auto& [dated, generation, start] = shown->second;
-  return lies_below(object.id, generation, start) ? dated : WallTime{};
+Offset RemovalRule::covered_from(const ObjectKey& object) const {
+  if (borrowed_.contains(object.line)) return {};
+  const auto ranges = covered_.find({{object.partition, object.line}, object.id.generation});
+  if (ranges == covered_.end()) return kAllOffsets;
+  const auto range = ranges->second.lower_bound(object.id.end);
+  return range == ranges->second.end() ? kAllOffsets : range->second;
 }
 
-bool RemovalRule::is_covered(const ObjectKey& object) const {
-  if (borrowed_.contains(object.line)) return true;
-  const auto ranges = covered_.find({{object.partition, object.line}, object.id.generation});
-  if (ranges == covered_.end()) return false;
-  const auto range = ranges->second.lower_bound(object.id.end);
-  return range != ranges->second.end() && range->second < object.id.end;
+Offset RemovalRule::unneeded_below(const ObjectKey& object, WallTime modified,
+                                   const TierPartition* present) const {
+  Evidence shown;
+  if (const auto topic = deleted_.find(object.partition.topic); topic != deleted_.end())
+    shown = {topic->second, INT64_MAX, kAllOffsets};
+  else if (const auto line = evidence_.find({object.partition, object.line}); line != evidence_.end())
+    shown = line->second;
+  // After an unclean election, a newer object may hold other records at deleted offsets.
+  if (modified >= shown.dated) return {};
+  Offset end = deleted_below(object.id, shown.generation, shown.start);
+  end = std::min(end, covered_from(object));
+  if (present == nullptr) return end;
+  // Such an election may also revive an older table.
+  if (present->leader == kNoBroker) return {};
+  if (present->line != object.line) return end;
+  return std::min(end, deleted_below(object.id, present->generation, present->start));
 }
 
 bool RemovalRule::allows(const ObjectKey& object, WallTime modified,
                          const TierPartition* present) const {
-  const WallTime shown = deleted_before(object);
-  if (shown == WallTime{}) return false;
-  // After an unclean election, a newer object may hold other records at deleted offsets.
-  if (modified >= shown) return false;
-  if (is_covered(object)) return false;
-  if (present == nullptr) return true;
-  // Such an election may also revive an older table.
-  return present->leader != kNoBroker &&
-         (present->line != object.line ||
-          lies_below(object.id, present->generation, present->start));
+  const Offset end = unneeded_below(object, modified, present);
+  return end > Offset(0) && end >= object.id.end;
+}
+
+bool RemovalRule::goes_soon(const ObjectKey& object) const {
+  const auto shown = coming_.find({object.partition, object.line});
+  return shown != coming_.end() &&
+         deleted_below(object.id, shown->second.generation, shown->second.start) >= object.id.end;
 }
 
 // The date spares the bundles of a copy of the cluster, whose first manifest is yet to come.

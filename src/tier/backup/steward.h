@@ -138,10 +138,13 @@ Result<> keep_backup(Task& task, Steward& steward, const std::string& id);
 /// Callers of these two take turns, because each relies on the backups that it leaves.
 Result<> expire_old(Task& task, const Steward& steward);
 Result<> expire_one(Task& task, const Steward& steward, const std::string& id);
+/// By the random number and the remainder of an object: the start up to which it has no batch.
+using FirstOffsets = std::map<std::pair<uint64_t, Offset>, Offset>;
 struct RemovalFigures {
   uint64_t removed_objects = 0;
   std::vector<TierFinding> kept_lines = {};
   bool may_lack_lines = true;  ///< A partition was silent, or lines may have changed since.
+  FirstOffsets firsts = {};    ///< What the last pass has read of the first objects of each line.
 };
 /// Updates `kept_lines` as remove_expired() does. It only reads, so it needs no permission.
 Result<> find_kept_lines(Task& task, const Steward& steward, RemovalFigures& figures);

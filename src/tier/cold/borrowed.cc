@@ -97,7 +97,7 @@ Result<> BorrowedCopier::copy_object(Task& task, const ColdTable& table, const O
   if (!archive) return fail(Errc::kUnavailable, "the metadata names no archive");
   const std::string folder = folder_of(archive->name, table.key);
   const ColdObjects::Whole object = TRY(objects_.whole(task, table, id, kBorrowedRequestTime));
-  TRY(own->put(task, folder + name_of(table.state->line, id), object.bytes, deadline()));
+  TRY(own->put(task, folder + object.footer.name(), object.bytes, deadline()));
   TRY(read_footer(task, *own, folder, table.state->line, id, deadline()));
   // This copy becomes the only one, so it rests on the same proofs as a local drop.
   TRY(shard_.buckets().own(task, runtime.now(), deadline()));

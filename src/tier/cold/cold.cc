@@ -180,6 +180,10 @@ Result<> ShardCold::verify_next(Task& task, const ColdTable& table, TierPartitio
       continue;
     }
     const auto object = objects_.whole(task, table, row->object, time);
+    if (const auto held = object ? object->footer.check_holds(at.start) : Result<>(); !held) {
+      at.start = object->footer.first();
+      return held;
+    }
     if (object || means_damage(object.error())) at.start = row->end;
     if (!object) return std::unexpected(object.error());
     at.uploaded_bytes += static_cast<int64_t>(object->bytes.size());

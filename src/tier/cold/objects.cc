@@ -60,6 +60,7 @@ Result<T> ColdObjects::read_part(Task& task, const ColdTable& table, const Objec
       damage_.erase(known);
     return got;
   }
+  if (got.error().code == Errc::kBusy) forget(key);
   if (!means_damage(got.error())) return got;
   const std::string text =
       got.error().code == Errc::kNotFound
@@ -98,27 +99,33 @@ FooterSource ColdObjects::footers(Task& task, const ColdTable& table, Instant de
     const ByteCount size = 1_KiB + read->blocks.capacity() * sizeof(Block) +
                            read->rows.capacity() * sizeof(TierRow) +
                            read->aborted.size() * sizeof(AbortedRange);
-    while (!kept_.empty() && kept_bytes_ + size > footer_bytes_max()) drop_oldest_footer();
+    while (!kept_.empty() && kept_bytes_ + size > footer_bytes_max()) drop_footer(kept_.begin());
     kept_by_key_[key] = kept_.insert(kept_.end(), Kept{key, read, size});
     kept_bytes_ += size;
     return read;
   };
 }
 
-void ColdObjects::drop_oldest_footer() {
-  kept_bytes_ -= kept_.front().size_bytes;
-  kept_by_key_.erase(kept_.front().key);
-  kept_.pop_front();
+void ColdObjects::drop_footer(std::list<Kept>::iterator kept) {
+  kept_bytes_ -= kept->size_bytes;
+  kept_by_key_.erase(kept->key);
+  kept_.erase(kept);
+}
+
+void ColdObjects::forget(const Key& key) {
+  damage_.erase(key);
+  if (const auto found = kept_by_key_.find(key); found != kept_by_key_.end())
+    drop_footer(found->second);
 }
 
 Result<std::vector<Slice>> ColdObjects::block(Task& task, const ColdTable& table,
                                               const ObjectId& id, const Block& block,
                                               Instant deadline) {
   const auto read = [&](const Place& place) -> Result<std::vector<Slice>> {
-    const s3::Part part =
-        TRY(place.bucket->get(task, place.key, block.position, block.size_bytes, deadline));
-    read_bytes_ += part.bytes.size();
-    std::vector<Slice> batches = TRY(split_block(block, part.bytes));
+    const Slice bytes = TRY(read_blocks(task, *place.bucket, place.folder, table.state->line, id,
+                                        block, block.size_bytes, deadline));
+    read_bytes_ += bytes.size();
+    std::vector<Slice> batches = TRY(split_block(block, bytes));
     TRY(check_cold_offsets(batches, block, table.state->compacted_end));
     // This log's terms began anew, so the source's would make clients suspect a truncation.
     if (block.end <= table.state->borrowed_end)
@@ -135,7 +142,8 @@ Result<ColdObjects::Whole> ColdObjects::whole(Task& task, const ColdTable& table
   std::shared_ptr<void> memory = TRY(shard_.reserve(task, known.object_bytes));
   const Place place = TRY(place_of(task, table, id));
   const auto part =
-      place.bucket->get(task, place.key, ByteCount{0}, known.object_bytes, runtime.now() + time);
+      place.bucket->get(task, place.folder + known.name(), ByteCount{0}, known.object_bytes,
+                        runtime.now() + time);
   if (!part) return fail(Errc::kUnavailable, part.error());
   read_bytes_ += part->bytes.size();
   bool is_sound = false;
@@ -145,7 +153,7 @@ Result<ColdObjects::Whole> ColdObjects::whole(Task& task, const ColdTable& table
   });
   if (is_sound) {
     damage_.erase({table.key, id.random});
-    return Whole{std::move(memory), part->bytes};
+    return Whole{std::move(memory), part->bytes, known};
   }
   for (const Block& one : known.blocks) TRY(block(task, table, id, one, runtime.now() + time));
   return fail(Errc::kUnavailable, fmt::format("the object {} was damaged on its way", place.key));
@@ -162,7 +170,7 @@ bool ColdObjects::matters(const PartitionKey& key, const ObjectId& id) const {
 
 void ColdObjects::review(Task& task, Instant deadline) {
   while (!kept_.empty() && !matters(kept_.front().key.first, kept_.front().footer->id))
-    drop_oldest_footer();
+    drop_footer(kept_.begin());
   std::erase_if(damage_, [&](const auto& one) { return !matters(one.first.first, one.second.id); });
   if (damage_.empty()) return;
   const auto next = damage_.upper_bound(reviewed_);

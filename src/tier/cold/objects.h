@@ -34,6 +34,7 @@ class ColdObjects {
   struct Whole {
     std::shared_ptr<void> memory;
     Slice bytes;
+    Footer footer;
   };
   /// Waits for the uploads' memory, and allows `time` for each request.
   Result<Whole> whole(Task& task, const ColdTable& table, const ObjectId& id, Duration time);
@@ -70,7 +71,9 @@ class ColdObjects {
                       const std::optional<Block>& block,
                       const std::function<Result<T>(const Place&)>& read);
   bool matters(const PartitionKey& key, const ObjectId& id) const;
-  void drop_oldest_footer();
+  void drop_footer(std::list<Kept>::iterator kept);
+  /// A remainder has replaced the object.
+  void forget(const Key& key);
 
   Shard& shard_;
   std::list<Kept> kept_;  ///< The least recently used first.

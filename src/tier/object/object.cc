@@ -15,6 +15,7 @@ namespace {
 
 constexpr uint32_t kObjectMagic = 0x54464f42;  // "TFOB"
 constexpr uint16_t kObjectFormat = 1;
+constexpr uint16_t kRemainderFormat = 2;  // Its blocks begin after the base of its row.
 constexpr ByteCount kObjectTrailerBytes = 12;
 constexpr ByteCount kUsualFooterBytes = 16_KiB;
 constexpr ByteCount kObjectFooterBytesMax = 32_MiB;
@@ -43,6 +44,7 @@ bool is_sound_footer(const Footer& footer, ByteCount batch_bytes) {
     return block.end <= block.base || block.size_bytes == 0;
   };
   return last.level == 0 && last.object == footer.id && back.end == last.end &&
+         footer.first() >= last.base &&
          back.position + back.size_bytes == batch_bytes &&
          std::ranges::none_of(footer.blocks, is_empty);
 }
@@ -55,15 +57,16 @@ Result<Footer> parse_footer_in(ByteView tail, ByteCount object_bytes) {
   if (ByteReader(tail.last(8)).u32() != crc32c(body))
     return fail(Errc::kCorrupt, "the object's footer has a wrong checksum");
   ByteReader in(body);
-  if (const uint16_t format = in.u16(); format != kObjectFormat)
+  const uint16_t format = in.u16();
+  if (format != kObjectFormat && format != kRemainderFormat)
     return fail(Errc::kUnsupported,
-                fmt::format("the object has format {}, but this version reads only format {}",
-                            format, kObjectFormat));
+                fmt::format("the object has format {}, but this version reads only formats 1 and 2",
+                            format));
   Footer footer{.line = in.u64(), .object_bytes = object_bytes};
   footer.rows = read_tier_rows(in);
   const TierRow own = footer.rows.empty() ? TierRow{} : footer.rows.back();
   footer.id = own.object;
-  Block block{.end = own.base};
+  Block block{.end = format == kRemainderFormat ? Offset(in.i64()) : own.base};
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     block.position += block.size_bytes;
     block.base = block.end;
@@ -113,6 +116,43 @@ Result<std::vector<TierRow>> rows_folded_into(const TierRow& row,
   return rows;
 }
 
+ByteWriter encode_footer(uint64_t line, const std::vector<TierRow>& rows, Offset first,
+                         const std::vector<Block>& blocks, const AbortedRanges& aborted) {
+  const bool is_remainder = first > rows.back().base;
+  ByteWriter out;
+  out.u16(is_remainder ? kRemainderFormat : kObjectFormat);
+  out.u64(line);
+  write_tier_rows(out, rows);
+  if (is_remainder) out.i64(first.value);
+  out.u32(static_cast<uint32_t>(blocks.size()));
+  for (const Block& block : blocks) {
+    out.u32(static_cast<uint32_t>(block.size_bytes));
+    out.i64(block.end.value);
+    out.i64(block.newest_ms);
+    out.u32(block.crc);
+  }
+  aborted.encode(out);
+  const uint32_t crc = crc32c(out.view());
+  out.u32(static_cast<uint32_t>(out.size()));
+  out.u32(crc);
+  out.u32(kObjectMagic);
+  return out;
+}
+
+// The one that holds most; 0 if there is none. A remainder is stored before its predecessor goes.
+Result<Offset> find_remainder(Task& task, s3::Bucket& bucket, const std::string& key,
+                              Instant deadline) {
+  Offset least;
+  for (const std::string& one : TRY(bucket.keys(task, key + "-", [&] { return deadline; })))
+    if (const auto found = parse_key(one); found && (least == Offset() || found->remainder < least))
+      least = found->remainder;
+  return least;
+}
+
+std::unexpected<Error> was_replaced(const std::string& key) {
+  return fail(Errc::kBusy, key + " was shortened while it was read");
+}
+
 }  // namespace
 
 // --- Names.
@@ -121,9 +161,11 @@ std::string folder_of(const std::string& archive, const PartitionKey& key) {
   return fmt::format("{}/{}/{}/", archive, key.topic.text(), key.partition);
 }
 
-std::string name_of(uint64_t line, const ObjectId& id) {
-  return fmt::format("{:016x}/{:016x}-{:016x}-{:016x}", line, id.generation, id.end.value,
-                     id.random);
+std::string name_of(uint64_t line, const ObjectId& id, Offset remainder) {
+  std::string name =
+      fmt::format("{:016x}/{:016x}-{:016x}-{:016x}", line, id.generation, id.end.value, id.random);
+  if (remainder > Offset(0)) name += fmt::format("-{:016x}", remainder.value);
+  return name;
 }
 
 std::string bundles_folder(const std::string& archive) { return archive + "/bundles/"; }
@@ -137,12 +179,15 @@ std::optional<ObjectKey> parse_key(std::string_view key) {
   if (path.size() != 5) return std::nullopt;
   const std::vector<std::string_view> name = split_at(path[4], "-");
   ObjectKey found{.partition = {Uuid::parse(path[1])}};
-  if (name.size() != 3 || !read_number_into(path[2], found.partition.partition) ||
+  if (name.size() < 3 || !read_number_into(path[2], found.partition.partition) ||
       !read_number_into(path[3], found.line, 16) ||
       !read_number_into(name[0], found.id.generation, 16) ||
       !read_number_into(name[1], found.id.end.value, 16) ||
       !read_number_into(name[2], found.id.random, 16) ||
-      folder_of(std::string(path[0]), found.partition) + name_of(found.line, found.id) != key)
+      (name.size() > 3 && !read_number_into(name[3], found.remainder.value, 16)) ||
+      folder_of(std::string(path[0]), found.partition) +
+              name_of(found.line, found.id, found.remainder) !=
+          key)
     return std::nullopt;
   return found;
 }
@@ -157,24 +202,49 @@ Result<Footer> parse_object(ByteView bytes) {
   return footer;
 }
 
-Result<Footer> read_footer(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
-                           const ObjectId& id, Instant deadline) {
-  const std::string key = folder + name_of(line, id);
+Result<> Footer::check_holds(Offset from) const {
+  if (first() <= std::max(from, rows.back().base)) return {};
+  return fail(Errc::kCorrupt,
+              fmt::format("the object {} has lost the offsets below {}", name(), first().value));
+}
+
+Result<Footer> read_footer_at(Task& task, s3::Bucket& bucket, const std::string& key,
+                              Instant deadline) {
   s3::Part tail = TRY(bucket.get(task, key, std::nullopt, kUsualFooterBytes, deadline));
   if (const ByteCount size = footer_size_in(tail.bytes).value_or(0); size > tail.bytes.size())
     tail = TRY(bucket.get(task, key, std::nullopt, size, deadline));
   Result<Footer> footer = parse_footer_in(tail.bytes, tail.object_bytes);
   if (!footer) return fail(footer.error(), key);
+  return footer;
+}
+
+Result<Footer> read_footer(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
+                           const ObjectId& id, Instant deadline) {
+  const std::string key = folder + name_of(line, id);
+  Result<Footer> footer = read_footer_at(task, bucket, key, deadline);
+  Offset remainder;
+  if (!footer && footer.error().code == Errc::kNotFound)
+    remainder = TRY(find_remainder(task, bucket, key, deadline));
+  if (remainder > Offset(0)) {
+    footer = read_footer_at(task, bucket, folder + name_of(line, id, remainder), deadline);
+    if (!footer && footer.error().code == Errc::kNotFound) return was_replaced(key);
+  }
+  if (!footer) return footer;
   if (footer->line != line || footer->id != id)
-    return fail(Errc::kCorrupt,
-                fmt::format("{} holds the object {}", key, name_of(footer->line, footer->id)));
+    return fail(Errc::kCorrupt, fmt::format("{} holds the object {}", key, footer->name()));
+  for (Block& block : footer->blocks) block.remainder = remainder;
   return footer;
 }
 
 Result<Slice> read_blocks(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
                           const ObjectId& id, const Block& first, ByteCount size,
                           Instant deadline) {
-  return TRY(bucket.get(task, folder + name_of(line, id), first.position, size, deadline)).bytes;
+  const std::string key = folder + name_of(line, id, first.remainder);
+  Result<s3::Part> got = bucket.get(task, key, first.position, size, deadline);
+  if (!got && got.error().code == Errc::kNotFound &&
+      TRY(find_remainder(task, bucket, folder + name_of(line, id), deadline)) > Offset(0))
+    return was_replaced(key);
+  return TRY(std::move(got)).bytes;
 }
 
 Result<std::vector<Slice>> split_block(const Block& block, const Slice& bytes) {
@@ -231,6 +301,28 @@ void fold_rows(std::vector<TierRow>& rows, size_t width) {
   }
 }
 
+std::optional<Remainder> make_remainder(const Slice& bytes, Footer footer, Offset start) {
+  Offset first = footer.first();
+  ByteCount position = 0;
+  const Block& last = footer.blocks.back();
+  const ByteView batches = bytes.view().first(last.position + last.size_bytes);
+  for (auto batch = BatchView::of(batches); batch && batch->next_offset() <= start;
+       batch = BatchView::of(batches.subspan(position))) {
+    first = batch->next_offset();
+    position += batch->size_bytes();
+  }
+  if (position == 0) return std::nullopt;
+  std::erase_if(footer.blocks, [&](const Block& block) { return block.end <= first; });
+  CHECK(!footer.blocks.empty(), "the start lies below the object's end");
+  Block& front = footer.blocks.front();
+  front.size_bytes -= position - front.position;
+  front.crc = crc32c(batches.subspan(position, front.size_bytes));
+  ByteWriter out;
+  out.bytes(batches.subspan(position));
+  out.bytes(encode_footer(footer.line, footer.rows, first, footer.blocks, footer.aborted).view());
+  return Remainder{first, Slice(out.view())};
+}
+
 ObjectWriter::ObjectWriter(Offset base, ByteCount block_bytes, ByteCount expected_bytes,
                            WallTime now, Slice buffer)
     : block_bytes_(block_bytes),
@@ -276,29 +368,13 @@ Slice ObjectWriter::finish(TierState& table, uint64_t random, const AbortedRange
   row_.bytes_through =
       (table.rows.empty() ? 0 : table.rows.back().bytes_through) + static_cast<int64_t>(size_);
   table.rows.push_back(row_);
-  ByteWriter out;
-  out.u16(kObjectFormat);
-  out.u64(table.line);
-  write_tier_rows(out, table.rows);
-  out.u32(static_cast<uint32_t>(blocks_.size()));
-  for (const Block& block : blocks_) {
-    out.u32(static_cast<uint32_t>(block.size_bytes));
-    out.i64(block.end.value);
-    out.i64(block.newest_ms);
-    out.u32(block.crc);
-  }
   AbortedRanges overlapping;
   for (auto range = std::ranges::lower_bound(aborted.all(), row_.base, {}, &AbortedRange::marker);
        range != aborted.all().end(); ++range) {
     if (range->first < row_.end) overlapping.add(*range);
     if (range->stable >= row_.end) break;
   }
-  overlapping.encode(out);
-  const uint32_t crc = crc32c(out.view());
-  out.u32(static_cast<uint32_t>(out.size()));
-  out.u32(crc);
-  out.u32(kObjectMagic);
-  append(out.view());
+  append(encode_footer(table.line, table.rows, first_.value_or(row_.base), blocks_, overlapping).view());
   return buffer_.sub(0, size_);
 }
 

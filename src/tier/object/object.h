@@ -16,8 +16,9 @@ namespace taffrail::tier {
 
 /// "ARCHIVE/TOPIC_ID/PARTITION/". A folder and a name make a key.
 std::string folder_of(const std::string& archive, const PartitionKey& key);
-/// "LINE/GENERATION-END-RANDOM", each as 16 hexadecimal digits.
-std::string name_of(uint64_t line, const ObjectId& id);
+/// "LINE/GENERATION-END-RANDOM", each as 16 hexadecimal digits. A remainder replaces an object whose
+/// first records are deleted. It has the same id, and its name ends with "-FIRST_OFFSET".
+std::string name_of(uint64_t line, const ObjectId& id, Offset remainder = {});
 /// The random number of an object that reaches into open transactions has these bits. No
 /// partition's table lists such an object, and its footer does not know how those transactions
 /// ended.
@@ -30,6 +31,7 @@ struct ObjectKey {
   PartitionKey partition = {};
   uint64_t line = 0;
   ObjectId id = {};
+  Offset remainder = {};
 };
 std::optional<ObjectKey> parse_key(std::string_view key);
 
@@ -41,6 +43,7 @@ struct Block {
   Offset end = {};
   int64_t newest_ms = -1;
   uint32_t crc = 0;
+  Offset remainder = {};  ///< As in the name of the object in which it lies.
 };
 struct Footer {
   uint64_t line = 0;
@@ -51,17 +54,24 @@ struct Footer {
   ByteCount object_bytes = 0;      ///< It is not stored.
 
   Offset first() const { return blocks.front().base; }
+  std::string name() const { return name_of(line, id, blocks.front().remainder); }
+  /// Errors: kCorrupt if this is a remainder that begins after `from`.
+  Result<> check_holds(Offset from) const;
 };
 
 // Errors of all: kCorrupt, kUnsupported, and those of the bucket.
 /// Checks a whole object.
 Result<Footer> parse_object(ByteView bytes);
-/// Also checks that the footer has this name.
+/// Also checks that the footer has this name. If the object is gone, it reads its remainder.
 Result<Footer> read_footer(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
                            const ObjectId& id, Instant deadline);
-/// `size` unchecked bytes from the beginning of `first` on.
+/// `size` unchecked bytes from the beginning of `first` on. Errors: also kBusy if a remainder has
+/// replaced the object since its footer was read.
 Result<Slice> read_blocks(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
                           const ObjectId& id, const Block& first, ByteCount size, Instant deadline);
+/// Reads exactly the object that `key` names.
+Result<Footer> read_footer_at(Task& task, s3::Bucket& bucket, const std::string& key,
+                              Instant deadline);
 /// Checks a block's bytes, and returns its batches.
 Result<std::vector<Slice>> split_block(const Block& block, const Slice& bytes);
 

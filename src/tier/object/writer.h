@@ -10,6 +10,14 @@ namespace taffrail::tier {
 /// Call it once before each new object.
 void fold_rows(std::vector<TierRow>& rows, size_t width);
 
+struct Remainder {
+  Offset first;
+  Slice bytes;
+};
+/// The checked object `bytes` without its batches that end at or below `start`, which lies below
+/// its end. Nothing if there is no such batch.
+std::optional<Remainder> make_remainder(const Slice& bytes, Footer footer, Offset start);
+
 class ObjectWriter {
  public:
   /// The object begins at `base`, or with its first batch if that begins earlier. It grows past
@@ -18,6 +26,8 @@ class ObjectWriter {
   ObjectWriter(Offset base, ByteCount block_bytes, ByteCount expected_bytes, WallTime now,
                Slice buffer = {});
 
+  /// The object lacks the deleted offsets below `first`. Call it before add().
+  void begin_at(Offset first) { first_ = row_.end = first; }
   /// Errors: kCorrupt for a wrong checksum, or for a batch that does not follow the last.
   Result<> add(const BatchView& batch);
   Offset end() const { return row_.end; }
@@ -32,6 +42,7 @@ class ObjectWriter {
   ByteCount block_bytes_;
   WallTime now_;
   TierRow row_;
+  std::optional<Offset> first_;
   std::vector<Block> blocks_;
   Slice buffer_;
   ByteCount size_ = 0;

@@ -152,9 +152,14 @@ class BackupReader::Finder {
     }
     if (!row) return std::unexpected(row.error());
     const auto footer = footers_(row->object);
-    if (footer) return Found{*footer};
+    if (footer) return found_in(*footer, at);
     if (!means_damage(footer.error())) return std::unexpected(footer.error());
     return Found{nullptr, row->end, footer.error()};
+  }
+
+  static Found found_in(const std::shared_ptr<const Footer>& footer, Offset at) {
+    const Result<> held = footer->check_holds(at);
+    return held ? Found{footer} : Found{nullptr, footer->first(), held.error()};
   }
 
   Instant soon() const { return backup_.shard_.broker().runtime().now() + kStepTime; }
@@ -173,7 +178,7 @@ class BackupReader::Finder {
       const auto footer = footers_(*id);
       if (!footer && means_damage(footer.error())) continue;
       const Offset base = TRY(footer)->rows.back().base;
-      return base <= at ? Found{*footer} : Found{nullptr, base, *table_loss};
+      return base <= at ? found_in(*footer, at) : Found{nullptr, base, *table_loss};
     }
     return Found{nullptr, of_.end, *table_loss};
   }
@@ -272,7 +277,7 @@ FooterSource BackupReader::footers(Task& task, const TierPartition& of) const {
 Result<Offset> BackupReader::Finder::read(const Found& object, Offset from, Offset end, size_t most,
                                           const Visit& visit) const {
   const Footer& footer = *object.footer;
-  const std::string key = folder_of(backup_.archive_, of_.key) + name_of(of_.line, footer.id);
+  const std::string key = folder_of(backup_.archive_, of_.key) + footer.name();
   std::vector<Block> blocks;
   for (const Block& block : footer.blocks)
     if (block.end > from && block.base < end && blocks.size() < most) blocks.push_back(block);

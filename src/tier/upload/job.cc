@@ -104,6 +104,13 @@ bool UploadJob::is_provisional(const Partition& partition) const {
                               (facts.is_damaged() && !facts.has_cold_records));
 }
 
+bool UploadJob::is_outdated(const Partition& partition) const {
+  const auto table = partition.tiering().applied();
+  const Log& log = partition.log();
+  return table && log.compacted() && !partition.tiering().has_cold_records() &&
+         (log.prefix_offset() > table->compacted_end || compacted_at_ms(log) > table->began_ms);
+}
+
 bool UploadJob::needs_generation(const Partition& partition) const {
   const auto table = partition.tiering().applied();
   // I-O1: only the present table reaches cold records.
@@ -115,12 +122,14 @@ bool UploadJob::needs_generation(const Partition& partition) const {
     return true;
   // From here on the table is valid, and only holds records that compaction has removed.
   const bool would_pass_cut = (cut_ > table->uploaded_end() && !part_) || cut_ < log.prefix_offset();
-  if (!log.compacted() || (would_pass_cut && runtime_.now() < cut_asked_ + kCutAskedFor))
+  if (!is_outdated(partition) || (would_pass_cut && runtime_.now() < cut_asked_ + kCutAskedFor))
     return false;
-  if (log.prefix_offset() <= table->compacted_end && compacted_at_ms(log) <= table->began_ms)
-    return false;
-  return std::cmp_greater_equal(table->rows.back().bytes_through, 2 * log.size_bytes()) ||
-         runtime_.wall_now().ms - table->began_ms > partition.config().max_compaction_lag_ms;
+  // The readers of a tiered topic are going to get the objects.
+  const TopicConfig& config = partition.config();
+  return config.is_tiered ||
+         std::cmp_greater_equal(table->rows.back().bytes_through, 2 * log.size_bytes()) ||
+         runtime_.wall_now().ms - table->began_ms >
+             std::min(config.max_compaction_lag_ms, context_.erases_within.ms());
 }
 
 bool UploadJob::needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const {
@@ -198,7 +207,7 @@ UploadFacts UploadJob::facts_of(const Partition& partition) const {
         !item.is_mended() && item.start != repaired_at_ && item.start >= tiering.local_start();
   }
   if (!facts.may_upload) return facts;
-  facts.has_expired_records = facts.is_tiered && now >= drops_from_ &&
+  facts.has_expired_records = facts.is_tiered && now >= drops_from_ && !is_outdated(partition) &&
                               tiering.droppable(wanted_local_start(partition, runtime_.wall_now()));
   facts.has_waiting_records = has_waiting_records(partition) || needs_tail(partition);
   return facts;
@@ -362,7 +371,7 @@ Result<> UploadJob::drop(Task& task) {
   const Clearance cleared = TRY(broker_.shard_clearances().obtain_to_delete(task));
   Partition* partition = TRY(led());
   const UploadFacts facts = facts_of(*partition);
-  if (!facts.is_tiered || !facts.trusts_objects()) return {};
+  if (!facts.is_tiered || !facts.trusts_objects() || is_outdated(*partition)) return {};
   const Offset still = std::min(wanted, wanted_local_start(*partition, cleared.time));
   return partition->tiering().drop(task, term_, still, deadline());
 }

@@ -36,6 +36,7 @@ struct UploadContext {
   std::string archive = {};  ///< Empty until it has its marker.
   int64_t bytes_per_second = INT64_MAX;
   Instant sends_from = {};
+  Duration erases_within = {};  ///< The longest life of a generation that compaction has outdated.
   bool may_bundle = false;  ///< Every broker can read bundles.
   bool drops_for_moves = false;
   bool is_disk_short = false;
@@ -134,6 +135,8 @@ class UploadJob {
   /// By then, the requests from before this leadership have landed.
   Instant late_until() const { return began_ + kLateRequestMax; }
   void postpone_checks() { checks_from_ = runtime_.now() + context_.pause() * 10; }
+  /// Whether the table may hold records that compaction has removed from the log.
+  bool is_outdated(const Partition& partition) const;
   bool needs_generation(const Partition& partition) const;
   bool needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const;
   Offset expired_for_upload(const Partition& partition) const;

@@ -119,22 +119,26 @@ Result<> UploadJob::check(Task& task) {
       table->copied_end < table->borrowed_end ? std::max(start, table->borrowed_end) : start;
   const Offset end = std::max(table->uploaded_end(), partition->tiering().local_start());
   const FooterSource footers = footers_of(task, *table);
+  Offset at;
   const auto look_up = [&](Offset offset) -> Result<> {
+    at = offset;
     const bool is_final = runtime_.now() >= late_until();
     const TierRow row = TRY(find_row(table->rows, offset, footers));
-    TRY(footers(row.object));
+    if (const Result<> held = TRY(footers(row.object))->check_holds(first); !held) {
+      at = std::max(first, row.base);
+      return held;
+    }
     if (is_final && row.end >= doubted_end_) doubted_end_ = std::min(doubted_end_, row.base);
     return {};
   };
   // An object that was the last one stays damaged when others follow it.
   Result<> found;
-  Offset at;
   for (const Offset offset : {damaged_at_, end - 1, first})
-    if (found && first <= offset && offset < end) found = look_up(at = offset);
+    if (found && first <= offset && offset < end) found = look_up(offset);
   // Once the removals of a lost history have landed, each object that they may have hit is sought.
   if (const Instant now = runtime_.now(); now >= late_until()) {
     while (found && doubted_end_ > first && runtime_.now() < now + kDropSearchTime)
-      found = look_up(at = doubted_end_ - 1);
+      found = look_up(doubted_end_ - 1);
     if (doubted_end_ <= first) doubted_end_ = Offset(0);
   }
   if (!found && (!means_damage(found.error()) || TRY(led())->view().log_start != start))
@@ -164,7 +168,7 @@ Result<Offset> UploadJob::find_objects(Task& task, Offset wanted) {
       rows.insert(rows.begin(), below.begin(), below.end());
       return {};
     }
-    TRY(footers(row.object));
+    TRY(TRY(footers(row.object))->check_holds(found));
     found = row.end;
     return {};
   };
@@ -198,14 +202,16 @@ Result<> UploadJob::trim(Task& task) {
   const std::shared_ptr<const Footer> footer = TRY(footers(row.object));
   table.rows = footer->rows;
   if (row.end == end) return commit(task, table, /*settles=*/true);
+  TRY(footer->check_holds(end - 1));
   const auto memory = TRY(context_.shard.reserve(task, footer->object_bytes));
   const auto [bucket, folder] = TRY(place_of(task, table, row.object));
   ObjectWriter object(row.base, broker_.config().tier.block_bytes, footer->object_bytes,
                       WallTime{row.aged_from_ms});
+  object.begin_at(footer->first());
   for (const Block& block : footer->blocks) {
-    const s3::Part part = TRY(bucket->get(task, folder + name_of(table.line, row.object),
-                                          block.position, block.size_bytes, deadline()));
-    for (const Slice& bytes : TRY(split_block(block, part.bytes)))
+    const Slice stored = TRY(read_blocks(task, *bucket, folder, table.line, row.object, block,
+                                         block.size_bytes, deadline()));
+    for (const Slice& bytes : TRY(split_block(block, stored)))
       if (object.end() < end) TRY(object.add(TRY(BatchView::parse(bytes))));
   }
   table.rows.pop_back();

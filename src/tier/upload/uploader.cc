@@ -10,6 +10,7 @@
 #include "controller/configs/features.h"
 #include "partition/tier/coverage.h"
 #include "security/identity.h"
+#include "tier/backup/steward.h"
 #include "tier/upload/job.h"
 
 namespace taffrail::tier {
@@ -73,6 +74,7 @@ void Uploader::on_applied() {
   const int64_t all = set == configs.end() ? INT64_MAX : config_number(set->second);
   const int64_t rate = std::max<int64_t>(all / broker_.runtime().shard_count(), 1);
   if (std::exchange(context_.bytes_per_second, rate) != rate) context_.sends_from = {};
+  context_.erases_within = backup::backup_retention(image) / 4;
   context_.may_bundle = feature_level(image, kFormatVersion) >= kDeliveryFormatLevel;
   context_.drops_for_moves = is_config_true(configs, "follower.fetch.last.tiered.offset.enable");
   has_new_metadata_ = true;

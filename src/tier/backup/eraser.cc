@@ -1,0 +1,111 @@
+#include "tier/backup/eraser.h"
+
+#include <algorithm>
+
+#include "tier/object/writer.h"
+
+namespace taffrail::tier::backup {
+namespace {
+
+const NoteKind kNoteRemainder("tier.put_remainder");
+
+/// An upload that was never committed may end after the next object of the table.
+constexpr int kCleanInARowMax = 2;
+constexpr size_t kErasedAtOnce = 16;
+constexpr Duration kWholeObjectTime = 5_min;
+
+}  // namespace
+
+void Eraser::see(Task& task, const s3::Listed& listed) {
+  const std::optional<ObjectKey> key = parse_key(listed.key);
+  if (!key) return;
+  if (const std::pair generation(LineKey(key->partition, key->line), key->id.generation);
+      std::exchange(generation_, generation) != generation)
+    clean_in_a_row_ = 0;
+  const Offset start = rule_.unneeded_below(*key, listed.modified, nullptr);
+  if (start == Offset(0) || start >= key->id.end || rule_.goes_soon(*key)) return;
+  // A tail may reach over any number of the table's objects.
+  if (clean_in_a_row_ >= kCleanInARowMax && !is_tail(key->id)) return;
+  const std::pair name(key->id.random, key->remainder);
+  if (!figures_.firsts.contains(name)) {
+    pause_();
+    const Result<Footer> footer = read_footer_at(task, *steward_.bucket, listed.key, steward_.soon());
+    if (!footer) return;  // The next pass tries again.
+    figures_.firsts[name] = footer->first();
+  }
+  if ((firsts_[name] = figures_.firsts[name]) < start)
+    found_.push_back({listed, *key});
+  else if (!is_tail(key->id))
+    ++clean_in_a_row_;
+}
+
+std::vector<Offset> Eraser::ask_starts(Task& task, std::span<const Found> objects) const {
+  std::set<TopicId> topics;
+  for (const Found& one : objects) topics.insert(one.key.partition.topic);
+  const Reports present = steward_.ask_confirmed(task, topics);
+  std::vector<Offset> starts;
+  for (const Found& one : objects) {
+    const auto report = present.find(one.key.partition);
+    starts.push_back(rule_.unneeded_below(one.key, one.listed.modified,
+                                          report == present.end() ? nullptr : &report->second));
+  }
+  return starts;
+}
+
+Result<> Eraser::store_remainder(Task& task, Found& object, Offset start) {
+  Runtime& runtime = steward_.runtime();
+  s3::Bucket& bucket = *steward_.bucket;
+  const ObjectKey& key = object.key;
+  const auto memory = TRY(steward_.shard.reserve(task, 2 * object.listed.size_bytes));
+  const Instant deadline = runtime.now() + kWholeObjectTime;
+  const Slice bytes =
+      TRY(bucket.get(task, object.listed.key, ByteCount{0}, object.listed.size_bytes, deadline)).bytes;
+  Result<Footer> footer;
+  std::optional<Remainder> rest;
+  runtime.compute(task, [&] {
+    footer = parse_object(bytes);
+    if (footer && (footer->line != key.line || footer->id != key.id)) footer = fail(Errc::kCorrupt);
+    if (footer) rest = make_remainder(bytes, *footer, start);
+  });
+  if (!footer) return std::unexpected(footer.error());
+  // The batch that holds the start stays, as in the log.
+  figures_.firsts[{key.id.random, rest ? rest->first : key.remainder}] = start;
+  if (!rest) return {};
+  const std::string name =
+      folder_of(steward_.archive.name, key.partition) + name_of(key.line, key.id, rest->first);
+  runtime.note(kNoteRemainder, [&](Note& note) {
+    note.says("stores {}, which lacks the deleted records of its object", name)
+        .about(subject::log(key.partition.text()));
+  });
+  TRY(bucket.put(task, name, rest->bytes, deadline));
+  TRY(read_footer_at(task, bucket, name, deadline));
+  object.remainder = rest->first;
+  return {};
+}
+
+Result<> Eraser::erase(Task& task,
+                       const std::function<Result<>(const std::vector<std::string>&)>& remove) {
+  figures_.firsts = std::move(firsts_);
+  for (std::span<Found> left(found_); !left.empty();) {
+    const std::span<Found> some = left.first(std::min(left.size(), kErasedAtOnce));
+    left = left.subspan(some.size());
+    std::vector<Offset> starts = ask_starts(task, some);
+    for (size_t i = 0; i < some.size(); ++i) {
+      pause_();
+      TRY(steward_.check_current());
+      // A damaged object stays as it is, for an operator to put back.
+      const Result<> stored = starts[i] > Offset(0) ? store_remainder(task, some[i], starts[i]) : Result<>();
+      if (!stored && !is_lost(stored.error())) return stored;
+    }
+    // The copies may have taken minutes, and a removal must follow its leader's answer at once.
+    starts = ask_starts(task, some);
+    std::vector<std::string> keys;
+    for (size_t i = 0; i < some.size(); ++i)
+      if (some[i].remainder > some[i].key.remainder && some[i].remainder <= starts[i])
+        keys.push_back(some[i].listed.key);
+    TRY(remove(keys));
+  }
+  return {};
+}
+
+}  // namespace taffrail::tier::backup

@@ -25,7 +25,10 @@ class Part {
   virtual void on_applied() {}
   virtual void on_partition(Partition& /*partition*/) {}
   /// Serves the actions that tier/actions.cc gives to this part.
-  virtual Result<TierReply> serve(Task& task, const TierRequest& request, Instant deadline) = 0;
+  virtual Result<TierReply> serve(Task& /*task*/, const TierRequest& /*request*/,
+                                  Instant /*deadline*/) {
+    return fail(Errc::kInvalid, "the action is unknown");
+  }
   /// Adds what it knows to an answer to kReport.
   virtual void report(TierReply& /*reply*/) const {}
   virtual void count(TierFigures& /*figures*/) const {}
@@ -77,6 +80,7 @@ std::unique_ptr<Part> make_uploader(Shard& shard);
 std::unique_ptr<Cold> make_cold(Shard& shard);
 std::unique_ptr<Part> make_backups(Shard& shard);
 std::unique_ptr<Part> make_restorer(Shard& shard);
+std::unique_ptr<Part> make_self_check(Shard& shard);
 
 /// Whether the topic belongs in the bucket, by its effective configs.
 bool is_uploaded(const ClusterImage& image, const TopicRecord& topic);

@@ -103,6 +103,7 @@ class ShardService final : public Service, public Shard {
   std::unique_ptr<Part> uploader_;
   std::unique_ptr<Part> backups_;
   std::unique_ptr<Part> restorer_;
+  std::unique_ptr<Part> self_check_;
   std::vector<Part*> parts_;
 };
 
@@ -134,7 +135,8 @@ void ShardService::make_parts() {
   uploader_ = make_uploader(*this);
   backups_ = make_backups(*this);
   restorer_ = make_restorer(*this);
-  parts_ = {buckets_.get(), cold_.get(), uploader_.get(), backups_.get(), restorer_.get()};
+  self_check_ = make_self_check(*this);
+  parts_ = {buckets_.get(), cold_.get(), uploader_.get(), backups_.get(), restorer_.get(), self_check_.get()};
 }
 
 void ShardService::start_parts() {

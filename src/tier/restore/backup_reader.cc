@@ -329,12 +329,12 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
   return {};
 }
 
-Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at, Instant until,
-                              std::vector<Gap>& found) const {
+Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at,
+                              const std::function<bool()>& goes_on, std::vector<Gap>& found) const {
   const Visit ignore = [](const Slice&) { return Result<>(); };
   Finder finder(task, *this, of, /*may_search=*/true);
   at = std::max(at, of.start);
-  for (bool has_table = true; at < of.end && shard_.broker().runtime().now() < until;) {
+  for (bool has_table = true; at < of.end && goes_on();) {
     Finder::Found object = TRY(finder.find(at));
     if (finder.table_loss && std::exchange(has_table, false))
       found.insert(found.begin(), {of.start, of.start, finder.table_loss->message});

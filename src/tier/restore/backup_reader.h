@@ -46,10 +46,10 @@ class BackupReader {
   /// Visits the batches from the one that holds `from` up to the cut, except those in gaps(). Any
   /// other gap between them is one that compaction has left, and the last one ends at the cut.
   Result<> read(Task& task, const TierPartition& of, Offset from, const Visit& visit) const;
-  /// Reads as read() does, but adds what it lacks to `found`. It begins no request after `until`.
-  /// It moves `at` as it goes, so an error loses no progress.
-  Result<> verify(Task& task, const TierPartition& of, Offset& at, Instant until,
-                  std::vector<Gap>& found) const;
+  /// Reads as read() does, but adds what it lacks to `found`. It asks `goes_on` before each step
+  /// of a few blocks. It moves `at` as it goes, so an error loses no progress.
+  Result<> verify(Task& task, const TierPartition& of, Offset& at,
+                  const std::function<bool()>& goes_on, std::vector<Gap>& found) const;
   /// The objects in which every transaction had ended at the cut; without rows if there are none.
   Result<TierState> borrowable(Task& task, const TierPartition& of) const;
 

@@ -15,6 +15,7 @@ namespace taffrail::tier::restore {
 /// The topics that the restore has created, and that still exist.
 std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id);
 
+TierFinding describe_gap(const std::string& topic, int32_t partition, const Gap& gap);
 /// Reads each of `places` from its start on, and returns before the deadline. The reply has them
 /// with their new starts, and each gap both as a finding and in the `purged` of its one restore.
 Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupReader& backup,

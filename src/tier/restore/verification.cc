@@ -12,6 +12,8 @@ namespace {
 
 constexpr size_t kVerifiedAtOnce = 16;
 
+}  // namespace
+
 TierFinding describe_gap(const std::string& topic, int32_t partition, const Gap& gap) {
   const std::string place = fmt::format("{}-{}", topic, partition);
   if (gap.from == gap.end)
@@ -26,8 +28,6 @@ TierFinding describe_gap(const std::string& topic, int32_t partition, const Gap&
                       gap.why),
           true};
 }
-
-}  // namespace
 
 Result<TierReply> Steps::rehearse(Task& task, const BackupReader& backup) {
   const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
@@ -68,14 +68,14 @@ Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupRe
   for (const TierTopic& topic : backup.manifest().topics) names[topic.id] = topic.name;
   TierReply reply{.restores = {{}}};
   const Instant began = runtime.now();
+  const auto has_time = [&] { return runtime.now() < began + (deadline - began) / 3; };
   Result<> outcome;
   bool has_advanced = false;
   const auto verify = [&](Task& reader, TierPartition& place) -> Result<> {
     std::vector<Gap> gaps;
     const Offset from = place.start;
     place.end = backup.entry(place.key).end;
-    const Result<> read = backup.verify(reader, backup.entry(place.key), place.start,
-                                        began + (deadline - began) / 3, gaps);
+    const Result<> read = backup.verify(reader, backup.entry(place.key), place.start, has_time, gaps);
     if (!read && !reader.cancelled()) outcome = read;
     has_advanced |= place.start > from;
     for (const Gap& gap : gaps) {

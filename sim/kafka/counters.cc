@@ -249,6 +249,11 @@ constexpr LeastRate kLeastRates[] = {
     {"lose_site", 9, Among::kMirrors},
 
     {"objects uploaded", 2, Among::kTiers},
+    {"bundles uploaded", 3, Among::kTiers},
+    {"remainders stored", 30, Among::kTiers},
+    {"compacted values in objects", 200, Among::kTiers},
+    {"damage found by the cluster", 100, Among::kTiers},
+    {"archives left", 40, Among::kTiers},
     {"objects removed", 5, Among::kTiers},
     {"local drops", 2, Among::kTiers},
     {"cold reads", 2, Among::kTiers},

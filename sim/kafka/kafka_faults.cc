@@ -43,7 +43,7 @@ constexpr std::string_view kTierStepNames[] = {
     "backup",   "remove", "restore",   "trim",       "grow",   "recreate",
     "disable",  "freeze", "exclude",   "move",       "crowd",  "inspect",
     "mistakes", "damage", "misdirect", "copy_disks", "rewind", "unclean",
-    "lose_log", "cancel", "retain",    "lose_object"};
+    "lose_log", "cancel", "retain",    "lose_object", "leave"};
 constexpr FaultWord kTierWords[] = {
     {"what", kTierStepNames}, {"by", kOperatorNames}, {"on", kWhichTopicNames}};
 constexpr std::string_view kBucketNames[] = {"away",         "slow", "throttle", "errors",

@@ -1,20 +1,14 @@
 // Goal: one client, one topic or one lost object neither delays nor spoils the way back of the
 // others, and that way takes seconds with a distant store. Method: a simulated cluster is given
 // each such situation, and time is the simulator's.
-#include <gmock/gmock.h>
-
 #include "admin/retention_preview.h"
-#include "admin/tier/tiers.h"
-#include "client/admin/admin.h"
-#include "client/admin/cluster_admin.h"
-#include "client/consumer/consumer.h"
 #include "client/consumer/group_offsets.h"
 #include "client/producer/transactional_producer.h"
 #include "partition/tier/tiering.h"
 #include "protocol/messages/list_offsets.h"
 #include "tier/backup/manifest.h"
 #include "tier/object/object.h"
-#include "tier/support/site.h"
+#include "tier/support/ways_back.h"
 
 namespace taffrail::test {
 namespace {
@@ -22,71 +16,6 @@ namespace {
 using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
-using Values = std::vector<std::string>;
-
-/// An operator and its applications, on the client machine of one cluster.
-struct Bench {
-  Task& task;
-  client::Cluster& at;
-
-  Instant now() const { return at.runtime().now(); }
-  Instant in(Duration wait = 100_s) const { return now() + wait; }
-  void let_pass(Duration wait) const { EXPECT_TRUE(at.runtime().sleep_for(task, wait)); }
-  TopicId create(const std::string& name, std::map<std::string, std::string> configs = {},
-                 int32_t partitions = 1) const {
-    if (!configs.contains("remote.storage.enable")) configs["taffrail.backup"] = "true";
-    return client::Admin(at).create_topic(task, {name, partitions, 1, configs}, in()).value().id;
-  }
-  void configure(const std::string& name, const std::string& value) const {
-    EXPECT_TRUE(client::ClusterAdmin(at).alter_configs(task, {}, {{name, value}}, in()));
-  }
-  void write(const std::string& topic, const Values& values, int32_t partitions = 1) const {
-    client::Producer producer(at, {});
-    for (const std::string& value : values) {
-      for (int32_t p = 0; p < partitions; ++p)
-        EXPECT_TRUE(producer.send(task, topic, p, {"k", value}));
-      EXPECT_TRUE(producer.flush(task));
-    }
-    producer.close(task);
-  }
-  BackupRecord back_up() const { return admin::create_backup(task, at, false, in()).value(); }
-  /// Returns the restore's remarks.
-  Values restore(const RestoreRecord& what) const {
-    const Result<TierReply> done = admin::restore_backup(task, at, what, {}, in());
-    EXPECT_TRUE(done) << done.error().text();
-    return done ? done->restores.at(0).remarks : Values();
-  }
-  Values read(const std::string& topic) const {
-    const auto offsets = client::Admin(at).offsets(task, {topic, 0}, in());
-    if (!offsets) return {offsets.error().text()};
-    client::Consumer consumer(at, {.isolation = protocol::IsolationLevel::kReadCommitted});
-    consumer.assign({topic, 0}, client::StartAt::start());
-    Values values;
-    for (int polls = 0; consumer.position({topic, 0}) < offsets->end && polls < 20; ++polls) {
-      const auto polled = consumer.poll(task, in(1_s));
-      for (const client::Polled& some : polled.value())
-        for (const client::ConsumedRecord& one : some.records) values.push_back(*one.value);
-    }
-    EXPECT_EQ(consumer.position({topic, 0}), offsets->end) << topic;
-    consumer.close(task);
-    return values;
-  }
-};
-
-struct WaysBack : testing::Test, Site {
-  explicit WaysBack(const sim::ClusterOptions& options = tiny_objects(1)) : Site(1, options) {}
-  void on(sim::SimCluster& which, const std::function<void(const Bench&)>& body) {
-    run(which, [&](Task& task, client::Cluster& at) { body({task, at}); }, 5000_s);
-  }
-  void on(const std::function<void(const Bench&)>& body) { on(cluster, body); }
-  /// The keys of the topic's objects, by offset.
-  Values objects_of(const TopicId& topic) const {
-    Values keys;
-    for (const auto& [key, object] : store.objects)
-      if (key.contains(topic.text())) keys.push_back(key);
-    return keys;
-  }
-};
 
 TEST_F(WaysBack, AnOpenTransactionNeitherDelaysABackupNorKeepsRecordsOutOfIt) {
   on([](const Bench& b) {
@@ -441,9 +370,8 @@ TEST(Encryption, IsAskedForInEachUploadAndMustBeConfirmed) {
   EXPECT_THAT(check("", "AES256"), HasSubstr("does not confirm"));
 }
 
-// Objects and blocks have their real sizes.
 struct ColdHistory : WaysBack {
-  ColdHistory() : WaysBack({.brokers = 1, .config = {}}) {}
+  ColdHistory() : WaysBack(real_objects()) {}
 
   void make(int32_t partitions, const Values& values) {
     on([&](const Bench& b) {

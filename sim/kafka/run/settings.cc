@@ -472,6 +472,8 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("tier.object_bytes", 1'000, 1, 1 << 24, has_store)
         .means("The size of objects. Rows always fold by two."),
     number_setting("tier.block_bytes", 500, 1, 1 << 20, has_store).means("The size of blocks."),
+    number_setting("tier.bundled_bytes", 0, 0, 1 << 20, has_store)
+        .means("What a partition may put into bundles between two objects."),
     number_setting("tier.page_keys", 1'000, 1, 1'000, has_store)
         .means("The size of the pages of a listing."),
     word_setting("tier.credentials", kKeySourceWords, has_store)

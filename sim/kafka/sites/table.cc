@@ -89,6 +89,7 @@ constexpr Row kProcedures[] = {
      true},
     {kT, "lose_object", call<&BackingUp::lose_object>, kBackups, kKept | kObjects, kChore, 4,
      "0112"},
+    {kT, "leave", call<&BackingUp::leave>, kBackups, kEverything, kEvent, 4, "011", 1'200},
 };
 
 std::span<const std::string_view> words_of(FaultKind kind) {

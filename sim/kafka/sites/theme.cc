@@ -110,6 +110,7 @@ void SiteDraws::draw_mirror() {
 void SiteDraws::draw_store() {
   s.stated["tier.object_bytes"] = one_of({300, 1'000, 4'000});
   s.stated["tier.block_bytes"] = one_of({100, 500, 4'000});
+  s.stated["tier.bundled_bytes"] = one_of({0, 1'500, 6'000, 40'000});
   s.stated["tier.page_keys"] = one_of({3, 10, 1'000, 1'000});
   if (one_in(4)) s.stated["tier.memory_bytes"] = one_of({2'000, 16'000});
   if (one_in(4)) s.stated["tier.credentials"] = one_of({1, 2, 3});

@@ -128,6 +128,7 @@ void TwoSites::add_store() {
     tier.credentials = settings.word("tier.credentials");
     tier.object_bytes = settings.get<uint64_t>("tier.object_bytes");
     tier.block_bytes = settings.get<uint64_t>("tier.block_bytes");
+    tier.bundled_bytes = settings.get<uint64_t>("tier.bundled_bytes");
     tier.fold_rows = 2;
     if (!store_->encryption.empty()) tier.encryption = store_->encryption;
     tier.removal_interval = settings.time("tier.interval") * 2;

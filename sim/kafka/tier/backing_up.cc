@@ -9,6 +9,7 @@
 #include "client/admin/queue_admin.h"
 #include "controller/controller.h"
 #include "partition/queues/queues.h"
+#include "partition/tier/tiering.h"
 
 namespace taffrail::sim::sites {
 
@@ -38,6 +39,7 @@ Result<> BackingUp::prepare() {
     TRY(access.log_out(c_.task, "leaver", soon()));
     TRY(access.change_passwords(c_.task, kLoneSuperUser, {{.password = "old"}}, soon()));
     TRY(access.add_rules(c_.task, {{.name = kOrders, .principal = "User:ann"}}, soon()));
+    TRY(access.add_rules(c_.task, {denial_on(kOrders)}, soon()));
     TRY(access.change_passwords(c_.task, "ann", {{.password = "ann"}}, soon()));
     TRY(configs.alter(c_.task, {protocol::ConfigResourceType::kGroup, kJobs},
                       {{"share.isolation.level", "read_committed"}}, soon()));
@@ -192,6 +194,15 @@ Result<> BackingUp::check_last_backup() {
   if (sites_.settings.on("tier.open_transaction")) TRY(restore_open_transaction());
   if (sites_.settings.on("tier.odd_lags")) TRY(restore_odd_lags());
   desk_.garbage = judge_.garbage(at_);
+  // Each replica compacts by itself, so only a lone one shows what readers can no longer get.
+  if (const SimCluster& cluster = sites_.cluster(at_); cluster.broker_count() == 1 && cluster.serving(0))
+    for (const Partition* replica : cluster.node(0)->partitions())
+      if (replica->topic_name() == kTable && replica->log().compacted() &&
+          !replica->tiering().has_cold_records()) {
+        std::set<std::string> old = judge_.outdated(replica->key(), replica->log().prefix_offset());
+        if (!old.empty()) ++history_.reached["compacted values in objects"];
+        desk_.garbage.merge(old);
+      }
   if (!desk_.has_restored || sites_.gone) TRY(restore_drawn(0));
   TRY(await_borrowers());
   for (const Site site : {kEast, kWest})

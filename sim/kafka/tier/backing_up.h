@@ -8,6 +8,11 @@
 
 namespace taffrail::sim::sites {
 
+/// The primary has this rule for kOrders if its clients log in, and each copy has to get it.
+inline security::Rule denial_on(const std::string& topic) {
+  return {.name = topic, .principal = "User:bob", .permission = security::Permission::kDeny};
+}
+
 class BackingUp : public Procedure {
  public:
   explicit BackingUp(const Procedure& procedure) : Procedure(procedure), judge_(*sites_.bucket) {}
@@ -37,6 +42,7 @@ class BackingUp : public Procedure {
   Result<> misdirect();
   Result<> lose_object();
   Result<> lose_log();
+  Result<> leave();
 
  private:
   using Action = TierRequest::Action;
@@ -87,6 +93,8 @@ class BackingUp : public Procedure {
   /// intact, because put_back() follows.
   std::optional<Spoiled> spoil(std::vector<std::string> paths, bool hides);
   void put_back(const Spoiled& object);
+  /// The cluster has to report the object, or to stop relying on it.
+  Result<> await_self_check(const Spoiled& object);
   Result<> await_sound_objects(const std::string& topic);
   /// Takes a whole backup that is kept for a restore.
   Result<Backup*> lend_backup();

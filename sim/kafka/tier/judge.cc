@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "partition/tier/tiering.h"
+#include "record/batch.h"
 
 namespace taffrail::sim::sites {
 namespace {
@@ -59,24 +60,15 @@ void BucketJudge::see_replica(const Partition& replica) {
   check_cold(replica.key(), kReadable, "after a local drop");
 }
 
-void BucketJudge::see_put(const std::string& path, const std::string& bytes) {
-  if (path.contains("probe-") || site_in_path(path) == misdirected) return;
-  const Slice whole(as_bytes(bytes));
-  const auto [place, is_new] = objects_.try_emplace(path);
-  Object& object = place->second;
-  if (std::exchange(object.crc, crc32c(whole.view())) != crc32c(whole.view()) && !is_new)
-    history_.blame(violated(kReadable, "the object {} gets other bytes", path));
-  if (!is_new) return;
-  if (path.contains("/backups/"))
-    if (auto manifest = tier::decode_manifest(whole))
-      see_manifest(site_in_path(path), *std::move(manifest));
-  const Result<tier::Footer> footer = tier::parse_object(whole);
-  if (!footer) return;
-  ++history_.reached["objects uploaded"];
+BucketJudge::Object BucketJudge::parsed(const Slice& bytes) {
+  Object object;
+  const Result<tier::Footer> footer = tier::parse_object(bytes);
+  if (!footer) return object;
   object.footer = std::make_shared<tier::Footer>(*footer);
+  object.first_batch_end = BatchView::of(bytes)->next_offset();
   for (const tier::Block& block : footer->blocks) {
     const auto batches =
-        tier::split_block(block, Slice(whole.view().subspan(block.position, block.size_bytes)));
+        tier::split_block(block, Slice(bytes.view().subspan(block.position, block.size_bytes)));
     Entry entry;
     entry.meta.kind = EntryKind::kBatch;
     for (const Slice& batch : batches.value()) {
@@ -84,6 +76,73 @@ void BucketJudge::see_put(const std::string& path, const std::string& bytes) {
       object.items.merge(items_in(entry));
     }
   }
+  return object;
+}
+
+void BucketJudge::see_put(const std::string& path, const std::string& bytes) {
+  if (path.contains("probe-") || site_in_path(path) == misdirected) return;
+  const Slice whole(as_bytes(bytes));
+  const uint32_t crc = crc32c(whole.view());
+  if (holds(path)) {
+    if (objects_.at(path).crc != crc)
+      history_.blame(violated(kReadable, "the object {} gets other bytes", path));
+    return;
+  }
+  Object& object = objects_[path];
+  if (path.contains("/bundles/")) {
+    ++history_.reached["bundles uploaded"];
+    object.bundle = whole;
+  } else {
+    object = parsed(whole);
+  }
+  object.crc = crc;
+  if (object.footer)
+    ++history_.reached[key_in_path(path)->remainder > Offset(0) ? "remainders stored"
+                                                                : "objects uploaded"];
+  if (path.contains("/backups/"))
+    if (auto manifest = tier::decode_manifest(whole))
+      see_manifest(site_in_path(path), *std::move(manifest));
+}
+
+std::string BucketJudge::stored_path(const std::string& path) const {
+  const auto next = objects_.lower_bound(path);
+  return next != objects_.end() && next->first.starts_with(path) ? next->first : path;
+}
+
+bool BucketJudge::has_remainder(const std::string& path) const {
+  const auto next = objects_.upper_bound(path);
+  if (next == objects_.end()) return false;
+  const std::optional<tier::ObjectKey> own = key_in_path(path);
+  const std::optional<tier::ObjectKey> other = key_in_path(next->first);
+  return own && other && own->partition == other->partition && own->id == other->id;
+}
+
+bool BucketJudge::is_named(const Backup& backup, const std::string& path) {
+  const std::optional<tier::ObjectKey> object = key_in_path(path);
+  if (!holds(path) || !backup.manifest || !backup.branches.contains(object->partition) ||
+      !backup.is_whole_in(object->partition))
+    return false;
+  auto without = objects_.extract(path);
+  const TierPartition& entry = *backup.find(object->partition);
+  const bool is_needed = !compare(entry, *backup.branches.at(entry.key), entry.start);
+  objects_.insert(std::move(without));
+  return is_needed;
+}
+
+void BucketJudge::give_up_archive(Site site, bool loses_objects) {
+  given_up_.insert(archives[site].name);
+  for (auto& [id, backup] : backups) backup.has_expired |= backup.site == site;
+  if (loses_objects)
+    std::erase_if(objects_, [&](const auto& one) { return site_in_path(one.first) == site; });
+}
+
+void BucketJudge::check_bundle_removal(const std::string& path, const Backup& backup) {
+  for (const TierPartition& entry : backup.manifest->partitions)
+    if (entry.is_bundled() && backup.branches.contains(entry.key) &&
+        path.ends_with(tier::bundle_key(backup.manifest->backup.archive, entry.part.bundle)))
+      history_.blame(history_.at(violated(kReadable, "the removal of {} ruins the backup {}", path,
+                                          backup.manifest->backup.id),
+                                 entry.key));
 }
 
 void BucketJudge::see_delete(const std::string& path) {
@@ -94,6 +153,7 @@ void BucketJudge::see_delete(const std::string& path) {
     if (path.ends_with(id))
       history_.blame(violated(kReadable, "the backup {} is removed too early", id));
     if (object) check_removal(path, *object, backup);
+    if (path.contains("/bundles/")) check_bundle_removal(path, backup);
   }
   if (!object) return;
   ++history_.reached["objects removed"];
@@ -123,14 +183,14 @@ std::string BucketJudge::path_of(const PartitionKey& key, const TierState& table
                                  const ObjectId& id) {
   const Topic& topic = history_.topics[key.topic];
   const std::string name = tier::name_of(table.line, id);
-  std::string own = fmt::format("{}/{}{}", name_of(topic.site),
-                                tier::folder_of(archives[topic.site].name, key), name);
+  std::string own = stored_path(fmt::format("{}/{}{}", name_of(topic.site),
+                                tier::folder_of(archives[topic.site].name, key), name));
   // The table of a backup names a lender, but does not say how much is copied.
   const bool is_borrowed = table.borrowed_end == Offset(0)
                                ? !table.source_folder.empty() && !holds(own)
                                : id.end > table.copied_end && id.end <= table.borrowed_end;
   if (!is_borrowed || topic.origin == nullptr) return own;
-  return fmt::format("{}/{}{}", name_of(topic.origin->site), table.source_folder, name);
+  return stored_path(fmt::format("{}/{}{}", name_of(topic.origin->site), table.source_folder, name));
 }
 
 Result<TierRow> BucketJudge::row_of(const PartitionKey& key, const TierState& table,
@@ -142,7 +202,8 @@ Result<TierRow> BucketJudge::row_of(const PartitionKey& key, const TierState& ta
                 fmt::format("offset {} needs {}, which is missing or damaged", offset.value, path));
   };
   const TierRow row = TRY(tier::find_row(table.rows, offset, footers));
-  TRY(footers(row.object));
+  if (TRY(footers(row.object))->first() > offset)
+    return fail(Errc::kNotFound, fmt::format("offset {} was erased from its object", offset.value));
   return row;
 }
 
@@ -171,18 +232,30 @@ Result<> BucketJudge::compare(const PartitionKey& key, const TierState& table, c
   return {};
 }
 
-Result<> BucketJudge::compare(const TierPartition& entry, const Branch& truth, Offset from) {
+Result<> BucketJudge::compare_part(const TierPartition& entry, const Branch& truth, Offset from) {
+  const Site site = history_.topics[entry.key.topic].site;
+  const auto bundle = objects_.find(fmt::format(
+      "{}/{}", name_of(site), tier::bundle_key(archives[site].name, entry.part.bundle)));
+  if (bundle == objects_.end()) return fail(Errc::kNotFound, "its bundle is missing");
+  const Object part = parsed(bundle->second.bundle.sub(static_cast<size_t>(entry.part.position),
+                                                       static_cast<size_t>(entry.part.size_bytes)));
+  return compare(entry.key, part.items, truth, std::max(from, entry.part.base), entry.end);
+}
+
+Result<> BucketJudge::compare(const TierPartition& entry, const Branch& all, Offset from) {
   from = std::max(from, entry.start);
   if (from >= entry.end) return {};
-  const TierState table{.line = entry.line, .source_folder = entry.source_folder};
+  std::optional<Branch> then;
+  if (history_.topics[entry.key.topic].was_compacted) then = all.as_of(entry.end);
+  const Branch& truth = then ? *then : all;
+  if (entry.is_bundled()) TRY(compare_part(entry, truth, from));
+  if (from >= entry.unbundled_end()) return {};
+  TierState table{.line = entry.line, .source_folder = entry.source_folder};
   const auto newest = objects_.find(path_of(entry.key, table, entry.newest));
   if (newest == objects_.end() || !newest->second.footer)
     return fail(Errc::kNotFound, "its newest object is missing or damaged");
-  TierState listed = table;
-  listed.rows = newest->second.footer->rows;
-  if (!history_.topics[entry.key.topic].was_compacted)
-    return compare(entry.key, listed, truth, from, entry.end);
-  return compare(entry.key, listed, truth.as_of(entry.end), from, entry.end);
+  table.rows = newest->second.footer->rows;
+  return compare(entry.key, table, truth, from, entry.unbundled_end());
 }
 
 void BucketJudge::check_cold(const PartitionKey& key, std::string_view oracle,
@@ -211,17 +284,33 @@ std::vector<std::string> BucketJudge::paths_of(const PartitionKey& key) {
 std::set<std::string> BucketJudge::garbage(Site site) {
   std::set<std::string> paths;
   for (const auto& [path, stored] : objects_) {
+    if (!path.starts_with(fmt::format("{}/{}/", name_of(site), archives[site].name))) continue;
+    if (!stored.bundle.empty()) paths.insert(path);
     const std::optional<tier::ObjectKey> object = key_in_path(path);
-    if (!object || site_in_path(path) != site) continue;
+    if (!object) continue;
     const Branch& now = history_.log(object->partition);
     const ObjectId& id = object->id;
-    const bool is_passed = id.generation < now.table.generation ||
-                           (id.generation == now.table.generation && id.end <= now.start);
+    const bool is_passed =
+        id.generation < now.table.generation ||
+        (id.generation == now.table.generation && stored.first_batch_end <= now.start);
     if (is_purged(object->partition, object->line) ||
         (object->line == now.table.line &&
          (is_passed || history_.topics[object->partition.topic].is_doomed)))
       paths.insert(path);
   }
+  return paths;
+}
+
+std::set<std::string> BucketJudge::outdated(const PartitionKey& key, Offset clean_end) {
+  const Branch then = history_.log(key).as_of(clean_end);
+  const auto is_replaced = [&](const auto& one) {
+    const Item* item = then.find(one.first);
+    return item != nullptr && item->fate == Item::Fate::kCommitted && item->record.key &&
+           then.newest(item->record.key) > one.first && then.is_obsolete(one.first, true);
+  };
+  std::set<std::string> paths;
+  for (const std::string& path : paths_of(key))
+    if (std::ranges::any_of(objects_.at(path).items, is_replaced)) paths.insert(path);
   return paths;
 }
 

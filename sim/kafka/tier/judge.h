@@ -63,8 +63,16 @@ class BucketJudge final : public HistoryReader {
   void check_cold(const PartitionKey& key, std::string_view oracle, std::string_view when);
   /// The objects that hold the partition's records.
   std::vector<std::string> paths_of(const PartitionKey& key);
-  /// The objects of the site that hold only deleted or replaced records.
+  /// Whether the backup needs records of that object for a partition in which it is whole.
+  bool is_named(const Backup& backup, const std::string& path);
+  /// Whether the store has a remainder of that object too.
+  bool has_remainder(const std::string& path) const;
+  /// The bundles of the site's archive, and its objects that hold a deleted or replaced batch.
   std::set<std::string> garbage(Site site);
+  /// Its objects with values that a compaction has removed which has come as far as `clean_end`.
+  std::set<std::string> outdated(const PartitionKey& key, Offset clean_end);
+  /// The site's backups, and all that are still to be written to its archive, count no more.
+  void give_up_archive(Site site, bool loses_objects);
 
   // judge_backups.cc
   void see_topic(Topic& topic, const TopicMirror& before, const ClusterImage& image) override;
@@ -93,9 +101,16 @@ class BucketJudge final : public HistoryReader {
     uint32_t crc = 0;
     std::shared_ptr<const tier::Footer> footer;  ///< Null unless it is an intact object of records.
     Items items;
+    Offset first_batch_end;
+    Slice bundle;  ///< All bytes, if it is one.
   };
 
   // judge.cc
+  static Object parsed(const Slice& bytes);
+  /// The path of the object, or of its first remainder once it is gone.
+  std::string stored_path(const std::string& path) const;
+  void check_bundle_removal(const std::string& path, const Backup& backup);
+  Result<> compare_part(const TierPartition& entry, const Branch& truth, Offset from);
   void check_removal(const std::string& path, const tier::ObjectKey& object, const Backup& backup);
   std::string path_of(const PartitionKey& key, const TierState& table, const ObjectId& id);
   Result<TierRow> row_of(const PartitionKey& key, const TierState& table, Offset offset);
@@ -104,7 +119,7 @@ class BucketJudge final : public HistoryReader {
                    Offset end);
   Result<> compare(const PartitionKey& key, const TierState& table, const Branch& truth,
                    Offset from, Offset end);
-  Result<> compare(const TierPartition& entry, const Branch& truth, Offset from);
+  Result<> compare(const TierPartition& entry, const Branch& all, Offset from);
   bool is_purged(const PartitionKey& key, uint64_t line) const {
     return purged.contains(tier::line_id(key, line));
   }
@@ -122,6 +137,7 @@ class BucketJudge final : public HistoryReader {
   History& history_;
   const Duration retention_;
   std::map<std::string, Object> objects_;
+  std::set<std::string> given_up_;  ///< The names of archives.
 };
 
 }  // namespace taffrail::sim::sites

@@ -35,6 +35,7 @@ void BucketJudge::see_metadata(Site site, const ClusterImage& image) {
     if (!name.starts_with("backup/")) continue;
     const BackupRecord record = decode_tier<BackupRecord>(as_bytes(value)).value();
     Backup& backup = backups[record.id];
+    backup.has_expired |= given_up_.contains(record.archive);
     if (record.is_expired && !std::exchange(backup.has_expired, true)) check_expiry(backup);
     backup.site = site;
     backup.record = record;
@@ -135,6 +136,7 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
   if (backup.manifest) return;
   backup.site = site;
   backup.manifest = std::move(manifest);
+  backup.has_expired |= given_up_.contains(backup.manifest->backup.archive);
   if (backup.has_expired) return;
   ++history_.reached[backup.manifest->backup.is_whole ? "whole backups" : "partial backups"];
   if (backup.manifest->backup.trouble.starts_with("table-0: remote.log.copy.disable"))

@@ -111,7 +111,8 @@ Result<> BackingUp::damage() {
   (void)programs_.read_all(c_, key, /*committed=*/true);
   const auto verified = admin::verify_objects(c_.task, c_.at(at_), topic, soon());
   // A repeated PUT may have arrived late.
-  const bool is_mended = objects.contains(path) && objects[path].bytes == intact.bytes;
+  const bool is_mended = (objects.contains(path) && objects[path].bytes == intact.bytes) ||
+                         judge_.has_remainder(path);
   if (verified && !is_mended && std::ranges::count(judge_.paths_of(key), path) > 0) {
     ++history_.reached["damaged objects found"];
     if (verified->findings.empty())
@@ -120,6 +121,23 @@ Result<> BackingUp::damage() {
   TRY(inspect());
   put_back(*spoiled);
   return await_sound_objects(topic);
+}
+
+Result<> BackingUp::await_self_check(const Spoiled& object) {
+  const auto& objects = sites_.store().objects;
+  return insist("see a lost object reported", [&]() -> Result<> {
+    const TierReply status = TRY(ask({Action::kStatus}));
+    for (const TierFinding& one : status.findings)
+      if (one.name == "backup damaged") ++history_.reached["damage found by the cluster"];
+    const auto is_back = objects.find(object.path);
+    if (std::ranges::any_of(status.findings, &TierFinding::is_problem) ||
+        (is_back != objects.end() && is_back->second.bytes == object.intact.bytes) ||
+        judge_.has_remainder(object.path))
+      return {};
+    TRY(require(!status.backups.empty()));
+    return require(!judge_.is_named(judge_.backups.at(status.backups.back().id), object.path),
+                   "the newest backup needs " + object.path);
+  });
 }
 
 Result<> BackingUp::await_sound_objects(const std::string& topic) {
@@ -239,10 +257,53 @@ Result<> BackingUp::lose_object() {
   if (topic == nullptr || backup->find(orders) == nullptr) return {};
   const auto spoiled = spoil(judge_.paths_of({topic->id, 0}), /*hides=*/step_.amount != 2);
   if (!spoiled) return {};
-  const Result<> restored = restore_rest(*backup, orders, spoiled->path);
+  Result<> restored = c_.draws.hits(1, 2, "nobody looks") ? await_self_check(*spoiled) : Result<>();
+  if (restored) restored = restore_rest(*backup, orders, spoiled->path);
   put_back(*spoiled);
   TRY(restored);
   return await_sound_objects(topic->name);
+}
+
+// With amount 1 the bucket has lost all its objects. A copy of the disks would bring the old archive
+// back, and a mirror's copies keep their tiering, so neither takes part.
+Result<> BackingUp::leave() {
+  const std::string archive = judge_.archives[at_].name;
+  if (sites_.mirrors || sites_.copied || !judge_.archives[at_].is_marked) return {};
+  TRY(await_borrowers());
+  const TierRequest request{.action = Action::kLeave, .name = archive};
+  const auto end_tiering = [&]() -> Result<> {
+    for (const PartitionKey& key : history_.partitions(at_)) {
+      const Topic& topic = history_.topics[key.topic];
+      if (topic.is_tiered) {
+        desk_.toggled[{at_, topic.name}]["remote.storage.enable"] = "true";
+        TRY(alter(at_, topic.name,
+                  {{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}));
+      }
+    }
+    for (const PartitionKey& key : history_.partitions(at_))
+      TRY(require(!history_.topics[key.topic].is_tiered &&
+                      history_.log(key).local_start <= history_.log(key).start,
+                  history_.topics[key.topic].name + " still has records in the bucket only"));
+    return {};
+  };
+  TRY(insist("end all tiering", end_tiering));
+  judge_.give_up_archive(at_, /*loses_objects=*/step_.amount == 1);
+  if (step_.amount == 1) {
+    note_fault(sites_.world, sites_.store().machine(), step_, "loses all objects of the primary");
+    std::erase_if(sites_.store().objects,
+                  [&](const auto& one) { return one.first.starts_with(name_of(at_)); });
+  }
+  TRY(c_.sleep(step_.duration));
+  TRY(insist("leave the archive", [&]() -> Result<> {
+    TRY(end_tiering());
+    TRY(ask(request));
+    return {};
+  }));
+  ++history_.reached["archives left"];
+  return insist("back up into a new archive", [&]() -> Result<> {
+    (void)tend();
+    return require(TRY(back_up(/*keeps=*/false))->record.archive != archive);
+  });
 }
 
 }  // namespace taffrail::sim::sites

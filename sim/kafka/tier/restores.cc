@@ -188,7 +188,13 @@ Result<> BackingUp::restore_drawn(int64_t amount) {
     const Topic& topic = copy->second;
     if (!old.is_uploaded || !topic.is_writable()) continue;
     for (int32_t p = 0; p < old.partitions; ++p) judge_.check_restored({topic.id, p});
-    if (old.name == kOrders) TRY(check_orders(topic));
+    if (old.name != kOrders) continue;
+    TRY(check_orders(topic));
+    if (std::ranges::count(backup.manifest->access.rules, denial_on(kOrders)) > 0)
+      TRY(insist("see the denial on a copy", [&] {
+        const Controller* newest = sites_.cluster(site).newest_controller();
+        return require(newest != nullptr && newest->image().rules().contains(denial_on(topic.name)));
+      }));
   }
   if (!is_whole || !backup.manifest->backup.is_whole) return {};
   return insist("see users and schemas", [&] { return check_rest(backup); });

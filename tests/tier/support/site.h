@@ -10,11 +10,12 @@
 
 namespace taffrail::test {
 
-/// A few records fill an object, and rows fold by two.
+/// A few records fill an object, rows fold by two, and nothing is bundled.
 inline sim::ClusterOptions tiny_objects(uint32_t brokers = 3) {
   sim::ClusterOptions options{.brokers = brokers, .config = {}};
   options.config.tier.object_bytes = 4_KiB;
   options.config.tier.block_bytes = 1_KiB;
+  options.config.tier.bundled_bytes = 0;
   options.config.tier.fold_rows = 2;
   options.config.tier.removal_interval = 10_s;
   options.config.housekeeping_interval = 1_s;

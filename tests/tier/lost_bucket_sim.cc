@@ -1,0 +1,122 @@
+// Goal: a cluster notices by itself that its bucket has lost something, and has a way on from each
+// such loss. Method: a simulated store loses objects, and the operator follows the messages.
+#include "tier/support/ways_back.h"
+
+namespace taffrail::test {
+namespace {
+
+using testing::Contains;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+struct LostBucket : WaysBack {
+  LostBucket() : WaysBack(real_objects()) {}
+};
+
+TEST_F(LostBucket, ANewArchiveHasAWholeBackupAtOnce) {
+  on([&](const Bench& b) {
+    b.create("t", {}, 20);
+    b.write("t", {"1"}, 20);
+    const std::string lost = b.back_up().archive;
+    store.objects.clear();
+    b.write("t", {"2"}, 20);
+    EXPECT_FALSE(admin::create_backup(b.task, b.at, false, b.in(5_s)));
+    EXPECT_THAT(b.problems(), Contains(HasSubstr("tier leave")));
+    const auto listed = admin::ask_tiers(b.task, b.at, {TierRequest::Action::kBackups}, b.in());
+    EXPECT_EQ(listed->findings.at(0).name, "bucket unreachable");
+    EXPECT_FALSE(admin::ask_tiers(b.task, b.at, {TierRequest::Action::kClaim}, b.in(5_s)));
+    ASSERT_TRUE(admin::leave_archive(b.task, b.at, b.in()));
+    const BackupRecord made = b.back_up();
+    EXPECT_TRUE(made.is_whole) << made.trouble;
+    EXPECT_NE(made.archive, lost);
+    EXPECT_THAT(b.problems(), IsEmpty());
+    // A late repetition of the request spares the new archive.
+    ASSERT_TRUE(admin::ask_tiers(b.task, b.at, {TierRequest::Action::kLeave, 1000, lost}, b.in()));
+    b.restore({.topics = "t", .prefix = "old."});
+    EXPECT_THAT(b.read("old.t"), ElementsAre("1", "2"));
+  });
+}
+
+TEST_F(LostBucket, AClusterWithoutBackupsLeavesForGoodAndItsOldBackupsStayRestorable) {
+  on([&](const Bench& b) {
+    b.create("t");
+    b.write("t", {"1"});
+    b.back_up();
+    ASSERT_TRUE(b.alter("t", "taffrail.backup", "false"));
+    ASSERT_TRUE(admin::leave_archive(b.task, b.at, b.in()));
+    b.let_pass(10_s);
+    const uint64_t requests = store.requests;
+    b.let_pass(4000_s);
+    EXPECT_EQ(store.requests, requests);
+    EXPECT_THAT(cluster.newest_controller()->image().archive_items(), IsEmpty());
+    EXPECT_THAT(b.problems(), IsEmpty());
+    b.restore({.source = "prod", .topics = "t", .prefix = "old."});
+    EXPECT_THAT(b.read("old.t"), ElementsAre("1"));
+  });
+}
+
+TEST_F(LostBucket, IsNotLeftWhileATopicIsTiered) {
+  on([&](const Bench& b) {
+    b.create("cold", {{"remote.storage.enable", "true"}});
+    b.back_up();
+    const auto left = admin::leave_archive(b.task, b.at, b.in());
+    ASSERT_FALSE(left);
+    EXPECT_THAT(left.error().text(), HasSubstr("cold"));
+  });
+  // The decision holds for a topic that is tiered after the leader has looked.
+  world.run_fiber(cluster.broker(0), [&](Task& task, Runtime& runtime) {
+    auto& controller = cluster.node(0)->context().controller();
+    const ArchiveCommand erase{0, {{"archive", controller.image().archive_items().at("archive"), ""}}};
+    EXPECT_NE(controller.submit(task, erase, runtime.now() + 10_s)->items.at(0).error,
+              protocol::ErrorCode::kNone);
+  });
+}
+
+TEST_F(LostBucket, AClaimWritesALostMarkerBesideTheNewestBackup) {
+  on([&](const Bench& b) {
+    b.create("t");
+    store.objects.erase("prod/" + b.back_up().archive + "/marker");
+    EXPECT_FALSE(admin::create_backup(b.task, b.at, false, b.in(5_s)));
+    ASSERT_TRUE(admin::ask_tiers(b.task, b.at, {TierRequest::Action::kClaim}, b.in()));
+    EXPECT_TRUE(b.back_up().is_whole);
+  });
+}
+
+// The object is neither the first nor the last, which a new leader would look for.
+TEST_F(WaysBack, TheClusterFindsADamagedObjectOfItsNewestBackupAndUploadsItAgain) {
+  on([&](const Bench& b) {
+    const TopicId id = b.create("t");
+    const Values records(30, std::string(3000, 'v'));
+    b.write("t", records);
+    b.back_up();
+    store.objects.at(objects_of(id).at(20)).bytes[100] ^= 1;
+    const uint64_t before = store.requests;
+    const Instant began = b.now();
+    while (b.problems().empty() && b.now() < began + 3600_s) b.let_pass(10_s);
+    EXPECT_THAT(b.problems(), Contains(HasSubstr("backup damaged: t-0: offsets 20 to 20")));
+    EXPECT_GT(b.now() - began, 300_s) << "one turn has read " << store.requests - before;
+    b.let_pass(700_s);
+    EXPECT_THAT(b.problems(), IsEmpty());
+    b.restore({.topics = "t", .prefix = "old."});
+    EXPECT_TRUE(b.read("old.t") == records);
+  });
+}
+
+TEST_F(LostBucket, TheClusterReportsThatItsNewestManifestIsMissing) {
+  on([&](const Bench& b) {
+    b.create("t");
+    store.on_put = [&](const std::string& key, const std::string&) {
+      if (key.contains("/backups/")) world.after(1_s, [&, key] { store.objects.erase(key); });
+    };
+    b.back_up();
+    b.let_pass(620_s);
+    EXPECT_THAT(b.problems(), Contains(HasSubstr("backup damaged")));
+    store.on_put = nullptr;
+    b.let_pass(620_s);
+    EXPECT_THAT(b.problems(), testing::Not(Contains(HasSubstr("backup damaged"))));
+  });
+}
+
+}  // namespace
+}  // namespace taffrail::test

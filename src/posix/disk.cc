@@ -113,13 +113,16 @@ std::unexpected<Error> sync_failure(int error, const std::string& path) {
 
 }  // namespace
 
-// Direct writes spend the allowance too, so that a steady high rate has none that are cached.
+// Direct writes spend the allowance too, so that a steady high rate has none that are cached. The
+// debt outlasts a stall of the disk: cached writes can be slower than the limit, and would then
+// stay.
 bool CacheAllowance::take(uint64_t bytes, Instant now) {
-  constexpr int64_t kNsPerByte = 5;  // 200 MB/s.
+  constexpr int64_t kNsPerByte = 7;  // 143 MB/s.
   constexpr Duration kBurst = 250_ms;
+  constexpr Duration kDebtMax = 2_s;
   spent_until_ =
       std::min(std::max(spent_until_, now) + Duration{static_cast<int64_t>(bytes) * kNsPerByte},
-               now + kBurst * 2);
+               now + kDebtMax);
   return spent_until_ <= now + kBurst;
 }
 

@@ -86,7 +86,10 @@ TEST(CacheAllowance, AdmitsAModerateRateAndNothingOfAHighOne) {
   EXPECT_EQ(cached_of_1000(10_ms), 1000);
   EXPECT_LT(cached_of_1000(2_ms), 100);
   EXPECT_EQ(cached_of_1000(2_ms), 0);
-  EXPECT_GT(cached_of_1000(10_ms), 900);
+  now = now + 1_s;  // The disk stalls.
+  EXPECT_EQ(cached_of_1000(6_ms), 0);
+  EXPECT_GT(cached_of_1000(10_ms), 300);
+  EXPECT_EQ(cached_of_1000(10_ms), 1000);
 }
 
 TEST(DirectWrites, MixWithBufferedWritesInOneFile) {

@@ -32,8 +32,8 @@ struct Part {
 class Bucket {
  public:
   virtual ~Bucket() = default;
-  /// A name always gets the same bytes. Errors: also kUnsupported if the store enforces no checksum,
-  /// or ignores the wish for encryption.
+  /// A name always gets the same bytes. Errors: also kUnsupported if the store enforces no
+  /// checksum, or ignores the wish for encryption.
   virtual Result<> put(Task& task, const std::string& key, Slice bytes, Instant deadline) = 0;
   /// `size` bytes at `from`, or else the last ones. They are fewer only if the object has no more.
   virtual Result<Part> get(Task& task, const std::string& key, std::optional<ByteCount> from,

@@ -40,9 +40,9 @@ constexpr FaultWord kMirrorWords[] = {
 constexpr std::string_view kCutNames[] = {"reset", "stall"};
 constexpr FaultWord kCutWords[] = {{"how", kCutNames}};
 constexpr std::string_view kTierStepNames[] = {
-    "backup",   "remove", "restore",   "trim",       "grow",   "recreate",
-    "disable",  "freeze", "exclude",   "move",       "crowd",  "inspect",
-    "mistakes", "damage", "misdirect", "copy_disks", "rewind", "unclean",
+    "backup",   "remove", "restore",   "trim",        "grow",   "recreate",
+    "disable",  "freeze", "exclude",   "move",        "crowd",  "inspect",
+    "mistakes", "damage", "misdirect", "copy_disks",  "rewind", "unclean",
     "lose_log", "cancel", "retain",    "lose_object", "leave"};
 constexpr FaultWord kTierWords[] = {
     {"what", kTierStepNames}, {"by", kOperatorNames}, {"on", kWhichTopicNames}};

@@ -136,7 +136,8 @@ void ShardService::make_parts() {
   backups_ = make_backups(*this);
   restorer_ = make_restorer(*this);
   self_check_ = make_self_check(*this);
-  parts_ = {buckets_.get(), cold_.get(), uploader_.get(), backups_.get(), restorer_.get(), self_check_.get()};
+  parts_ = {buckets_.get(), cold_.get(),     uploader_.get(),
+            backups_.get(), restorer_.get(), self_check_.get()};
 }
 
 void ShardService::start_parts() {

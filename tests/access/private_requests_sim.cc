@@ -91,7 +91,8 @@ TEST(PrivateRequests, EachActionAboutTheBucketNeedsExactlyItsRights) {
         {-1, kMayDescribe}, {0, kMayDescribe}, {1, source.empty() ? kMayDescribe : kMayAlter},
         {2, kMayAlter},     {3, kMayAlter},    {4, kMayAlter},
         {5, kMayAlter},     {6, kIsSuperUser}, {7, kIsSuperUser},
-        {8, kIsSuperUser},  {9, kIsSuperUser}, {17, kMayAlter}, {18, kIsSuperUser}};
+        {8, kIsSuperUser},  {9, kIsSuperUser}, {17, kMayAlter},
+        {18, kIsSuperUser}};
     expect_rights_of_actions(needed, [&](RuledBroker& broker, int8_t action) {
       std::string request =
           encode_tier(TierRequest{.timeout_ms = 100, .restore = {.source = source}});

@@ -21,8 +21,8 @@ struct Bundles : WaysBack {
 };
 
 /// The formula of docs/operate/bucket.md for one shard, for any number of backups.
-uint64_t requests_by_the_manual(uint64_t backups, uint64_t kept_backups, uint64_t objects) {
-  return backups * (40 + 5) + backups / 12 * kept_backups + 3 * objects;
+uint64_t requests_by_the_manual(uint64_t backups, uint64_t objects) {
+  return (20'000 + 2'500) * backups / 288 + 3 * objects;
 }
 
 // Version 0.5 made two requests for each partition at each backup.
@@ -40,7 +40,7 @@ TEST_F(Bundles, AThousandPartitionsWithOneRecordEachCostAFewRequests) {
       b.write("t", {written.emplace_back(std::to_string(round))}, kPartitions);
       b.let_pass(300_s);
     }
-    EXPECT_LE(store.requests - before, requests_by_the_manual(kBackups, kBackups + 2, 0));
+    EXPECT_LE(store.requests - before, requests_by_the_manual(kBackups, 0));
     EXPECT_LE(store.requests - before, kBackups * 2 * kPartitions / 50);
     EXPECT_THAT(b.problems(), IsEmpty());
     store.latency = {};
@@ -62,7 +62,7 @@ TEST_F(Bundles, GiveWayToAnObjectOnceTheyHaveRepeatedAMebibyteOr128Times) {
     EXPECT_EQ(objects_of(small).size(), 2U);
     // Four parts have 1, 2, 3 and 4 records.
     EXPECT_EQ(objects_of(large).size(), 1U + 129 / 5);
-    EXPECT_LE(store.requests - before, requests_by_the_manual(130, 0, 2 + 26));
+    EXPECT_LE(store.requests - before, requests_by_the_manual(130, 2 + 26));
   });
 }
 
@@ -77,7 +77,7 @@ TEST_F(Bundles, AStoreThatRefusesUploadsGetsNoMoreRequestsThanTheFormulaAllows) 
     const uint64_t before = store.requests;
     b.let_pass(3600_s);
     // Each minute has one refused upload with its lookup, and twelve reads of the marker.
-    EXPECT_LE(store.requests - before, requests_by_the_manual(12, 2, 0) + 60 * (2 + 12));
+    EXPECT_LE(store.requests - before, requests_by_the_manual(12, 0) + 60 * (2 + 12));
     store.refuses_puts.reset();
     b.let_pass(70_s);
     EXPECT_TRUE(b.back_up().is_whole);

@@ -120,10 +120,11 @@ TEST_F(BucketErasure, ATopicThatIsTieredAfterItsCompactionServesNoRemovedValue) 
   on([&](const Bench& b) {
     b.configure("taffrail.backup.retention.ms", "86400000");
     write_and_replace_a_secret(b);
-    ASSERT_TRUE(client::Admin(b.at).alter_topic(
-        b.task, "t",
-        {{"cleanup.policy", "delete"}, {"remote.storage.enable", "true"}, {"local.retention.ms", "1"}},
-        b.in()));
+    ASSERT_TRUE(client::Admin(b.at).alter_topic(b.task, "t",
+                                                {{"cleanup.policy", "delete"},
+                                                 {"remote.storage.enable", "true"},
+                                                 {"local.retention.ms", "1"}},
+                                                b.in()));
     b.write("t", {"more"});
     b.let_pass(120_s);
     const TopicId id = cluster.newest_controller()->image().find_topic(std::string_view("t"))->id;

@@ -67,7 +67,8 @@ TEST_F(LostBucket, IsNotLeftWhileATopicIsTiered) {
   // The decision holds for a topic that is tiered after the leader has looked.
   world.run_fiber(cluster.broker(0), [&](Task& task, Runtime& runtime) {
     auto& controller = cluster.node(0)->context().controller();
-    const ArchiveCommand erase{0, {{"archive", controller.image().archive_items().at("archive"), ""}}};
+    const ArchiveCommand erase{0,
+                               {{"archive", controller.image().archive_items().at("archive"), ""}}};
     EXPECT_NE(controller.submit(task, erase, runtime.now() + 10_s)->items.at(0).error,
               protocol::ErrorCode::kNone);
   });

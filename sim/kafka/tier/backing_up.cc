@@ -195,7 +195,8 @@ Result<> BackingUp::check_last_backup() {
   if (sites_.settings.on("tier.odd_lags")) TRY(restore_odd_lags());
   desk_.garbage = judge_.garbage(at_);
   // Each replica compacts by itself, so only a lone one shows what readers can no longer get.
-  if (const SimCluster& cluster = sites_.cluster(at_); cluster.broker_count() == 1 && cluster.serving(0))
+  if (const SimCluster& cluster = sites_.cluster(at_);
+      cluster.broker_count() == 1 && cluster.serving(0))
     for (const Partition* replica : cluster.node(0)->partitions())
       if (replica->topic_name() == kTable && replica->log().compacted() &&
           !replica->tiering().has_cold_records()) {

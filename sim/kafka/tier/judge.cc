@@ -184,13 +184,14 @@ std::string BucketJudge::path_of(const PartitionKey& key, const TierState& table
   const Topic& topic = history_.topics[key.topic];
   const std::string name = tier::name_of(table.line, id);
   std::string own = stored_path(fmt::format("{}/{}{}", name_of(topic.site),
-                                tier::folder_of(archives[topic.site].name, key), name));
+                                            tier::folder_of(archives[topic.site].name, key), name));
   // The table of a backup names a lender, but does not say how much is copied.
   const bool is_borrowed = table.borrowed_end == Offset(0)
                                ? !table.source_folder.empty() && !holds(own)
                                : id.end > table.copied_end && id.end <= table.borrowed_end;
   if (!is_borrowed || topic.origin == nullptr) return own;
-  return stored_path(fmt::format("{}/{}{}", name_of(topic.origin->site), table.source_folder, name));
+  return stored_path(
+      fmt::format("{}/{}{}", name_of(topic.origin->site), table.source_folder, name));
 }
 
 Result<TierRow> BucketJudge::row_of(const PartitionKey& key, const TierState& table,

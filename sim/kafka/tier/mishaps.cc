@@ -111,8 +111,8 @@ Result<> BackingUp::damage() {
   (void)programs_.read_all(c_, key, /*committed=*/true);
   const auto verified = admin::verify_objects(c_.task, c_.at(at_), topic, soon());
   // A repeated PUT may have arrived late.
-  const bool is_mended = (objects.contains(path) && objects[path].bytes == intact.bytes) ||
-                         judge_.has_remainder(path);
+  const bool is_mended =
+      (objects.contains(path) && objects[path].bytes == intact.bytes) || judge_.has_remainder(path);
   if (verified && !is_mended && std::ranges::count(judge_.paths_of(key), path) > 0) {
     ++history_.reached["damaged objects found"];
     if (verified->findings.empty())
@@ -264,8 +264,8 @@ Result<> BackingUp::lose_object() {
   return await_sound_objects(topic->name);
 }
 
-// With amount 1 the bucket has lost all its objects. A copy of the disks would bring the old archive
-// back, and a mirror's copies keep their tiering, so neither takes part.
+// With amount 1 the bucket has lost all its objects. A copy of the disks would bring the old
+// archive back, and a mirror's copies keep their tiering, so neither takes part.
 Result<> BackingUp::leave() {
   const std::string archive = judge_.archives[at_].name;
   if (sites_.mirrors || sites_.copied || !judge_.archives[at_].is_marked) return {};

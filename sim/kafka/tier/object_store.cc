@@ -61,8 +61,8 @@ std::optional<http::Response> refuse_store_login(const http::Request& request, W
   const WallTime time = parse_rfc3339(stamp).value_or(WallTime());
   const std::string user = request.authorization.contains("=writer/") ? "writer" : "reader";
   http::Request same{request.method, request.path, {}, {}, request.query};
-  for (const char* name : {"host", "range", "content-md5", "x-amz-checksum-crc32c",
-                           kEncryption, "x-amz-server-side-encryption-aws-kms-key-id"})
+  for (const char* name : {"host", "range", "content-md5", "x-amz-checksum-crc32c", kEncryption,
+                           "x-amz-server-side-encryption-aws-kms-key-id"})
     if (const auto value = request.header(name))
       same.headers.push_back({name, std::string(*value)});
   const std::string token(request.header("x-amz-security-token").value_or(""));

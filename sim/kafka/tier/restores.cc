@@ -193,7 +193,8 @@ Result<> BackingUp::restore_drawn(int64_t amount) {
     if (std::ranges::count(backup.manifest->access.rules, denial_on(kOrders)) > 0)
       TRY(insist("see the denial on a copy", [&] {
         const Controller* newest = sites_.cluster(site).newest_controller();
-        return require(newest != nullptr && newest->image().rules().contains(denial_on(topic.name)));
+        return require(newest != nullptr &&
+                       newest->image().rules().contains(denial_on(topic.name)));
       }));
   }
   if (!is_whole || !backup.manifest->backup.is_whole) return {};

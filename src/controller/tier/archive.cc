@@ -66,7 +66,8 @@ Decision decide_archive(const ClusterImage& image, const ArchiveCommand& command
 template <class T>
 std::string encode_tier(const T& value) {
   ByteWriter out;
-  const bool has_parts = std::ranges::any_of(bundling_partitions(value), &TierPartition::is_bundled);
+  const bool has_parts =
+      std::ranges::any_of(bundling_partitions(value), &TierPartition::is_bundled);
   out.u8(has_parts ? kBundledReplyFormat : kTierFormat);
   FieldWriter walk(out);
   tier_layout(value)(value, walk);

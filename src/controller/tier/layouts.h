@@ -72,7 +72,8 @@ inline constexpr auto kTierPartitionFields = [](auto& self, auto& walk) {
   walk("trouble", self.trouble);
 };
 
-/// In the later formats of replies and manifests, it follows the last field once for each partition.
+/// In the later formats of replies and manifests, it follows the last field once for each
+/// partition.
 inline constexpr auto kBundlePartFields = [](auto& self, auto& walk) {
   walk("bundle", self.bundle);
   walk("position", self.position);
@@ -104,8 +105,7 @@ inline constexpr auto kTierFindingFields = [](auto& self, auto& walk) {
 };
 
 inline constexpr auto kTierRequestFields = [](auto& self, auto& walk) {
-  walk.one_of("action", self.action, TierRequest::Action::kLines,
-              TierRequest::Action::kLeave);
+  walk.one_of("action", self.action, TierRequest::Action::kLines, TierRequest::Action::kLeave);
   walk("timeout_ms", self.timeout_ms);
   walk("name", self.name);
   walk("keeps", self.keeps);

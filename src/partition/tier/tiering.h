@@ -75,10 +75,10 @@ class Tiering {
   /// A deletion waits for the upload of the records below this offset.
   Offset awaited_end() const { return awaited_end_; }
 
-  ColdReads* cold = nullptr;       ///< Null on a node without a bucket.
-  Instant compacts_from = {};      ///< The uploader is reading the compacted file until then.
-  int64_t waiting_bytes = 0;       ///< It grows with each batch, and the uploader lowers it.
-  int64_t wake_bytes = INT64_MAX;  ///< The `waiting_bytes` at which the uploader is woken, once.
+  ColdReads* cold = nullptr;         ///< Null on a node without a bucket.
+  Instant compacts_from = {};        ///< The uploader is reading the compacted file until then.
+  int64_t waiting_bytes = 0;         ///< It grows with each batch, and the uploader lowers it.
+  int64_t wake_bytes = INT64_MAX;    ///< The `waiting_bytes` at which the uploader is woken, once.
   bool holds_up_compaction = false;  ///< A pass waits for an upload. The uploader clears it.
   std::function<void()> wake_uploader;
 

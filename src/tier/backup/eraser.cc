@@ -29,7 +29,8 @@ void Eraser::see(Task& task, const s3::Listed& listed) {
   const std::pair name(key->id.random, key->remainder);
   if (!figures_.firsts.contains(name)) {
     pause_();
-    const Result<Footer> footer = read_footer_at(task, *steward_.bucket, listed.key, steward_.soon());
+    const Result<Footer> footer =
+        read_footer_at(task, *steward_.bucket, listed.key, steward_.soon());
     if (!footer) return;  // The next pass tries again.
     figures_.firsts[name] = footer->first();
   }
@@ -59,7 +60,8 @@ Result<> Eraser::store_remainder(Task& task, Found& object, Offset start) {
   const auto memory = TRY(steward_.shard.reserve(task, 2 * object.listed.size_bytes));
   const Instant deadline = runtime.now() + kWholeObjectTime;
   const Slice bytes =
-      TRY(bucket.get(task, object.listed.key, ByteCount{0}, object.listed.size_bytes, deadline)).bytes;
+      TRY(bucket.get(task, object.listed.key, ByteCount{0}, object.listed.size_bytes, deadline))
+          .bytes;
   Result<Footer> footer;
   std::optional<Remainder> rest;
   runtime.compute(task, [&] {
@@ -94,7 +96,8 @@ Result<> Eraser::erase(Task& task,
       pause_();
       TRY(steward_.check_current());
       // A damaged object stays as it is, for an operator to put back.
-      const Result<> stored = starts[i] > Offset(0) ? store_remainder(task, some[i], starts[i]) : Result<>();
+      const Result<> stored =
+          starts[i] > Offset(0) ? store_remainder(task, some[i], starts[i]) : Result<>();
       if (!stored && !is_lost(stored.error())) return stored;
     }
     // The copies may have taken minutes, and a removal must follow its leader's answer at once.

@@ -14,10 +14,12 @@ class Eraser {
          const std::function<void()>& pause)
       : steward_(steward), rule_(rule), figures_(figures), pause_(pause) {}
 
-  /// Takes the objects in the order of the listing, and reads the footers of the first of each line.
+  /// Takes the objects in the order of the listing, and reads the footers of the first of each
+  /// line.
   void see(Task& task, const s3::Listed& listed);
   /// Stores the remainders, and passes the keys of the objects that they replace to `remove`.
-  Result<> erase(Task& task, const std::function<Result<>(const std::vector<std::string>&)>& remove);
+  Result<> erase(Task& task,
+                 const std::function<Result<>(const std::vector<std::string>&)>& remove);
 
  private:
   struct Found {

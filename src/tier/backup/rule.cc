@@ -61,7 +61,8 @@ Offset RemovalRule::unneeded_below(const ObjectKey& object, WallTime modified,
   Evidence shown;
   if (const auto topic = deleted_.find(object.partition.topic); topic != deleted_.end())
     shown = {topic->second, INT64_MAX, kAllOffsets};
-  else if (const auto line = evidence_.find({object.partition, object.line}); line != evidence_.end())
+  else if (const auto line = evidence_.find({object.partition, object.line});
+           line != evidence_.end())
     shown = line->second;
   // After an unclean election, a newer object may hold other records at deleted offsets.
   if (modified >= shown.dated) return {};

@@ -233,7 +233,7 @@ class ShardBuckets final : public Buckets {
   BrokerContext& broker_;
   std::shared_ptr<s3::Client> own_;
   std::map<std::string, Source> sources_;
-  std::string marker_of_;  ///< The archive whose marker the last read has sought.
+  std::string marker_of_;                  ///< The archive whose marker the last read has sought.
   std::optional<Instant> marker_read_at_;  ///< When that read began, if it has found the marker.
   std::string marker_trouble_;
   bool reads_marker_ = false;

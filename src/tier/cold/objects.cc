@@ -141,9 +141,8 @@ Result<ColdObjects::Whole> ColdObjects::whole(Task& task, const ColdTable& table
   const Footer known = TRY(footer(task, table, id, runtime.now() + time));
   std::shared_ptr<void> memory = TRY(shard_.reserve(task, known.object_bytes));
   const Place place = TRY(place_of(task, table, id));
-  const auto part =
-      place.bucket->get(task, place.folder + known.name(), ByteCount{0}, known.object_bytes,
-                        runtime.now() + time);
+  const auto part = place.bucket->get(task, place.folder + known.name(), ByteCount{0},
+                                      known.object_bytes, runtime.now() + time);
   if (!part) return fail(Errc::kUnavailable, part.error());
   read_bytes_ += part->bytes.size();
   bool is_sound = false;

@@ -44,8 +44,7 @@ bool is_sound_footer(const Footer& footer, ByteCount batch_bytes) {
     return block.end <= block.base || block.size_bytes == 0;
   };
   return last.level == 0 && last.object == footer.id && back.end == last.end &&
-         footer.first() >= last.base &&
-         back.position + back.size_bytes == batch_bytes &&
+         footer.first() >= last.base && back.position + back.size_bytes == batch_bytes &&
          std::ranges::none_of(footer.blocks, is_empty);
 }
 
@@ -374,7 +373,8 @@ Slice ObjectWriter::finish(TierState& table, uint64_t random, const AbortedRange
     if (range->first < row_.end) overlapping.add(*range);
     if (range->stable >= row_.end) break;
   }
-  append(encode_footer(table.line, table.rows, first_.value_or(row_.base), blocks_, overlapping).view());
+  append(encode_footer(table.line, table.rows, first_.value_or(row_.base), blocks_, overlapping)
+             .view());
   return buffer_.sub(0, size_);
 }
 

@@ -16,8 +16,8 @@ namespace taffrail::tier {
 
 /// "ARCHIVE/TOPIC_ID/PARTITION/". A folder and a name make a key.
 std::string folder_of(const std::string& archive, const PartitionKey& key);
-/// "LINE/GENERATION-END-RANDOM", each as 16 hexadecimal digits. A remainder replaces an object whose
-/// first records are deleted. It has the same id, and its name ends with "-FIRST_OFFSET".
+/// "LINE/GENERATION-END-RANDOM", each as 16 hexadecimal digits. A remainder replaces an object
+/// whose first records are deleted. It has the same id, and its name ends with "-FIRST_OFFSET".
 std::string name_of(uint64_t line, const ObjectId& id, Offset remainder = {});
 /// The random number of an object that reaches into open transactions has these bits. No
 /// partition's table lists such an object, and its footer does not know how those transactions

@@ -324,7 +324,8 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
     const Visit resolving = [&](const Slice& batches) -> Result<> {
       return visit(TRY(without_transactions(batches, *found.footer)));
     };
-    at = TRY(finder.read(found, at, next_gap, kReadBlocksMax, next_gap < of.end ? resolving : visit));
+    at = TRY(
+        finder.read(found, at, next_gap, kReadBlocksMax, next_gap < of.end ? resolving : visit));
   }
   return {};
 }

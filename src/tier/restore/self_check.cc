@@ -1,5 +1,6 @@
 // The leader of group 0 verifies the newest backup in small turns, one in each interval of backups.
-// Each turn goes on where the last has ended, and the check stays at the first damage that it finds.
+// Each turn goes on where the last has ended, and the check stays at the first damage that it
+// finds.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -118,7 +119,8 @@ class SelfCheck final : public Part {
     if (all.empty()) return std::nullopt;
     // With a fixed beginning, a cluster whose leader often changes would never reach the end.
     if (!state_.key)
-      state_.key = all[static_cast<size_t>(broker_.runtime().random().between(0, std::ssize(all) - 1))]->key;
+      state_.key =
+          all[static_cast<size_t>(broker_.runtime().random().between(0, std::ssize(all) - 1))]->key;
     auto next = std::ranges::lower_bound(all, *state_.key, {}, &TierPartition::key);
     int steps = 0;
     for (size_t left = all.size(); left > 0 && steps < kStepsOfTurnMax; --left, ++next) {
@@ -148,9 +150,9 @@ class SelfCheck final : public Part {
     state_.refusals.clear();
     for (const TierFinding& one : reply.findings)
       if (state_.refusals.size() < kFindingsOfShardMax)
-        state_.refusals.push_back(
-            {"backup incomplete", what.backup,
-             fmt::format("a restore into this cluster would refuse {}: {}", one.subject, one.text)});
+        state_.refusals.push_back({"backup incomplete", what.backup,
+                                   fmt::format("a restore into this cluster would refuse {}: {}",
+                                               one.subject, one.text)});
     return {};
   }
 

@@ -75,7 +75,8 @@ Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupRe
     std::vector<Gap> gaps;
     const Offset from = place.start;
     place.end = backup.entry(place.key).end;
-    const Result<> read = backup.verify(reader, backup.entry(place.key), place.start, has_time, gaps);
+    const Result<> read =
+        backup.verify(reader, backup.entry(place.key), place.start, has_time, gaps);
     if (!read && !reader.cancelled()) outcome = read;
     has_advanced |= place.start > from;
     for (const Gap& gap : gaps) {

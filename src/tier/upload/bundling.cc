@@ -18,7 +18,8 @@ constexpr ByteCount kBundlesInARowMax = 128;
 
 void UploadJob::choose_bundle(Partition& partition) {
   const ByteCount most = broker_.config().tier.bundled_bytes;
-  const auto waiting = static_cast<ByteCount>(std::max<int64_t>(partition.tiering().waiting_bytes, 1));
+  const auto waiting =
+      static_cast<ByteCount>(std::max<int64_t>(partition.tiering().waiting_bytes, 1));
   const bool holds_up_compaction = std::exchange(partition.tiering().holds_up_compaction, false);
   has_chosen_bundle_ =
       context_.may_bundle && !refusal_ && !holds_up_compaction && bundle_cost_ + waiting <= most;
@@ -28,9 +29,8 @@ void UploadJob::choose_bundle(Partition& partition) {
 // The first object of a generation is never bundled, so a backup's entry always has a table.
 bool UploadJob::uses_bundle(const Partition& partition) const {
   const auto table = partition.tiering().applied();
-  return has_chosen_bundle_ && !is_copy_stopped(partition) && may_upload(partition) &&
-         table && !table->rows.empty() && table->uploaded_end() < cut_ &&
-         !needs_generation(partition) &&
+  return has_chosen_bundle_ && !is_copy_stopped(partition) && may_upload(partition) && table &&
+         !table->rows.empty() && table->uploaded_end() < cut_ && !needs_generation(partition) &&
          (!part_ ||
           (part_->generation == table->generation && part_->place.base <= table->uploaded_end()));
 }
@@ -82,8 +82,9 @@ void UploadJob::offer_part(const Partition& partition, TierPartition& report) co
 void UploadJob::count_part(TierPartition& report) const {
   if (report.newest.random == 0 || bundled_end_ <= report.newest.end) return;
   report.newest.end = bundled_end_;
-  const int64_t bytes = bundled_end_ < report.end ? std::min(bundled_bytes_, report.waiting_bytes - 1)
-                                                  : report.waiting_bytes;
+  const int64_t bytes = bundled_end_ < report.end
+                            ? std::min(bundled_bytes_, report.waiting_bytes - 1)
+                            : report.waiting_bytes;
   report.waiting_bytes -= std::max<int64_t>(bytes, 0);
   report.uploaded_bytes += std::max<int64_t>(bytes, 0);
 }
@@ -94,7 +95,8 @@ void Bundler::add(std::shared_ptr<UploadJob> job) {
   if (scope_.cancelled() || std::exchange(job->is_bundling, true)) return;
   queue_.push_back(std::move(job));
   if (!std::exchange(is_running_, true))
-    context_.shard.broker().runtime().spawn(scope_, "tier/bundle", [this](Task& task) { run(task); });
+    context_.shard.broker().runtime().spawn(scope_, "tier/bundle",
+                                            [this](Task& task) { run(task); });
 }
 
 void Bundler::stop(Task& task) {

@@ -96,8 +96,8 @@ bool UploadJob::may_lose_objects(const Partition& partition) const {
 bool UploadJob::doubts_cold_records() const { return cut_start_ < doubted_end_; }
 
 bool UploadJob::is_provisional(const Partition& partition) const {
-  const bool may_be_passed = furthest_ ? !is_renewed_ && is_passed(partition)
-                                       : !is_renewed_ || !is_checked_;
+  const bool may_be_passed =
+      furthest_ ? !is_renewed_ && is_passed(partition) : !is_renewed_ || !is_checked_;
   if (may_be_passed && damage_.empty() && runtime_.now() < late_until()) return true;
   const UploadFacts facts = facts_of(partition);
   return facts.may_upload && (!facts.is_checked || facts.needs_renewal() ||
@@ -121,7 +121,8 @@ bool UploadJob::needs_generation(const Partition& partition) const {
       table->rows.front().base > start || is_damaged(partition))
     return true;
   // From here on the table is valid, and only holds records that compaction has removed.
-  const bool would_pass_cut = (cut_ > table->uploaded_end() && !part_) || cut_ < log.prefix_offset();
+  const bool would_pass_cut =
+      (cut_ > table->uploaded_end() && !part_) || cut_ < log.prefix_offset();
   if (!is_outdated(partition) || (would_pass_cut && runtime_.now() < cut_asked_ + kCutAskedFor))
     return false;
   // The readers of a tiered topic are going to get the objects.
@@ -229,9 +230,8 @@ bool UploadJob::is_due(Partition& partition, bool may_only_check) {
   const bool uploads = facts.is_unsure || facts.needs_renewal() || facts.needs_upload();
   const bool is_held_up = facts.may_upload && from == partition.view().last_stable && from < high &&
                           tiering.waiting_bytes >= object_bytes;
-  const bool lacks_cut =
-      facts.may_upload && from < std::min(cut_, high) && !has_tail_to_cut(partition) &&
-      !(part_ && uses_bundle(partition));
+  const bool lacks_cut = facts.may_upload && from < std::min(cut_, high) &&
+                         !has_tail_to_cut(partition) && !(part_ && uses_bundle(partition));
   if (!uploads && !is_held_up && !lacks_cut)
     behind_since_.reset();
   else if (!behind_since_)

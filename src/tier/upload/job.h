@@ -1,5 +1,6 @@
 // The work of one leadership of one partition in one archive: checking its table, uploading, and
-// dropping local records. Everything is derived from the partition's log, so a new leader simply goes on.
+// dropping local records. Everything is derived from the partition's log, so a new leader simply
+// goes on.
 #pragma once
 
 #include <deque>
@@ -37,7 +38,7 @@ struct UploadContext {
   int64_t bytes_per_second = INT64_MAX;
   Instant sends_from = {};
   Duration erases_within = {};  ///< The longest life of a generation that compaction has outdated.
-  bool may_bundle = false;  ///< Every broker can read bundles.
+  bool may_bundle = false;      ///< Every broker can read bundles.
   bool drops_for_moves = false;
   bool is_disk_short = false;
   uint64_t uploaded_bytes = 0;

@@ -6,8 +6,7 @@ namespace taffrail::tier {
 // I-O3: the footers of the objects below the cut's last stable offset must know every outcome.
 const UploadJob::Tail* UploadJob::usable_tail(const Partition& partition) const {
   const auto table = partition.tiering().applied();
-  const bool is_usable = tail_ && table &&
-                         tail_->table.line == table->line &&
+  const bool is_usable = tail_ && table && tail_->table.line == table->line &&
                          tail_->generation == table->generation && tail_->from >= cut_stable_ &&
                          tail_->end() >= first_to_upload(partition);
   return is_usable ? &*tail_ : nullptr;

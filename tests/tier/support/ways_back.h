@@ -46,7 +46,8 @@ struct Bench {
     EXPECT_TRUE(done) << done.error().text();
     return done ? done->restores.at(0).remarks : Values();
   }
-  Result<> alter(const std::string& topic, const std::string& name, const std::string& value) const {
+  Result<> alter(const std::string& topic, const std::string& name,
+                 const std::string& value) const {
     return client::Admin(at).alter_topic(task, topic, {{name, value}}, in());
   }
   /// The findings of `tier status` that are problems, each as "NAME: TEXT".

@@ -144,7 +144,8 @@ def fill_and_destroy(m: Machines) -> dict[str, int]:
 
 
 @covers("bucket", "Configure the nodes")
-@covers("backups", "Turn backups on", "Restore a cluster", "After a restore")
+@covers("backups", "Turn backups on")
+@covers("restoring", "Restore a cluster", "After a restore")
 def restore_from_bucket(m: Machines) -> None:
     """A cluster under transactions loses all its files, even its certificate authority."""
     store = m.servers.enter_context(Store(m.home))
@@ -160,7 +161,8 @@ def restore_from_bucket(m: Machines) -> None:
     refuses(m, "produce users -v x --command-config billing.properties", 5, "billing")
     m.run("user add reports --write-config reports.properties")
     require("balances" in m.run("backup restore --from prod --dry-run"), "nothing was listed")
-    require("passwords: reports" in follow(m, "backups", "Restore a cluster"), "it has not warned")
+    said = follow(m, "restoring", "Restore a cluster")
+    require("passwords: reports" in said, "it has not warned")
     m.run("topic ls --command-config reports.properties")
     judge_ledgers(m, acknowledged)
     require("Ada" in m.run("consume users --until-end --decode"), "the schema is lost")
@@ -170,7 +172,7 @@ def restore_from_bucket(m: Machines) -> None:
     refuses(m, "produce orders -v x --command-config billing.properties", 5, "orders")
     require("1234567" in m.run("kafka-configs --describe --user billing"), "the quota is lost")
     require(m.run("queue take jobs --count 1").startswith("waiting"), "the queue has moved")
-    follow(m, "backups", "After a restore")
+    follow(m, "restoring", "After a restore")
     wait_until(
         lambda: {one["borrowing"] for one in listed(m, "tier status")} == {False}, 90, "copied", 1
     )
@@ -185,7 +187,8 @@ def restore_from_bucket(m: Machines) -> None:
     m.run("backup create --timeout 1m")
 
 
-@covers("backups", "Keep or remove a backup", "Restore a topic")
+@covers("backups", "Verify a backup", "Keep or remove a backup")
+@covers("restoring", "Restore a topic")
 @covers("tiered-storage", "Tier a topic", "When the bucket fails", "Stop tiering")
 def tiered_topic(m: Machines) -> None:
     store = m.servers.enter_context(Store(m.home))
@@ -204,10 +207,11 @@ def tiered_topic(m: Machines) -> None:
     follow(m, "tiered-storage", "When the bucket fails")
     second = listed(m, "backup create --timeout 1m")[0]
     require("records of load" in m.run("backup create --timeout 1m"), "a topic is omitted silently")
+    require("orders" in follow(m, "backups", "Verify a backup"), "the topic was not verified")
     follow(m, "backups", "Keep or remove a backup", "ID", second["id"])
     refuses(m, f"backup restore --id {second['id']} --yes", 6, "no backup")
     refuses(m, "backup restore --topics orders --yes", 7, "--prefix")
-    follow(m, "backups", "Restore a topic", "-2h", first["time"])
+    follow(m, "restoring", "Restore a topic", "-2h", first["time"])
     require(m.values("old.orders") == ["old", "old"], "the first backup has other records")
     said = follow(m, "tiered-storage", "Stop tiering", "orders", "old.orders")
     require("only in the bucket" in said, "the loss was not announced")

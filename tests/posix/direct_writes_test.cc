@@ -15,9 +15,12 @@
 #include <atomic>
 #include <filesystem>
 #include <random>
+#include <thread>
 
 #include "posix/disk.h"
+#include "posix/disk_queue.h"
 #include "posix/support/world.h"
+#include "support/refused_call.h"
 
 namespace {
 std::atomic<int> data_syncs = 0;
@@ -119,6 +122,32 @@ TEST(DirectReads, SeeWhatWasWrittenThroughTheCache) {
       }
     }
   });
+}
+
+TEST(DirectReads, ACachedCopyDoesNotHideAnUnreadableSector) {
+  TemporaryDirectory directory{tests::binary_dir() + "/tmp"};
+  const std::string path = directory.path() + "/f";
+  const Fd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
+  ASSERT_EQ(::write(fd.get(), "cached", 6), 6);
+  if (!Fd(::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC)).valid())
+    GTEST_SKIP() << "this file system has no direct reads";
+  // With EINVAL the file system only refuses the direct read, so the cache may answer.
+  for (const int error : {EIO, EILSEQ, ENODATA, EINVAL}) {
+    SCOPED_TRACE(error);
+    std::array<uint8_t, 6> into{};
+    DiskOp op;
+    op.kind = DiskOp::Kind::kRead;
+    op.fd = fd.get();
+    op.into = into;
+    op.past_cache = true;
+    // The filter ends with its thread. Only the direct read asks for a whole block.
+    std::thread([&] {
+      tests::refuse_call(SYS_pread64, error, 4096);
+      perform(op);
+    }).join();
+    EXPECT_EQ(op.error, error == EINVAL ? 0 : error);
+    EXPECT_EQ(as_text(ByteView(into).first(op.bytes)), error == EINVAL ? "cached" : "");
+  }
 }
 
 TEST(DirectWrites, WorkOnAMemoryFileSystem) {

@@ -206,6 +206,20 @@ TEST(Repair, APatchThatAStartAcceptsSurvivesAPowerCut) {
   EXPECT_GT(accepted, 0);
 }
 
+// The page cache shows the patch whole, and a second sync succeeds without writing it.
+TEST(Repair, APatchWhoseSyncFailedFillsNoHoleAtTheNextStart) {
+  TestWorld world;
+  std::pair<LogIndex, LogIndex> hole;
+  Log* log = open_with_a_hole(world, hole);
+  world.disk.fail_syncs = 1;
+  ASSERT_TRUE(world.run(
+      [&](Task& task) { EXPECT_FALSE(log->fill_hole(task, entries(hole.first, hole.second))); }));
+  EXPECT_TRUE(files_of_log(world, ".patch").empty());
+  world.crash(false);
+  ASSERT_TRUE(world.open(small()));
+  EXPECT_EQ(world.store->find_log(test_key(0))->holes(), std::vector{hole});
+}
+
 // Its term would be guessed, and who compares it see another history.
 TEST(Repair, ALogDoesNotStartBehindAnEntryThatDoesNotRead) {
   TestWorld world;

@@ -210,6 +210,48 @@ TEST(Compactor, ATurnMapsAtMost256Records) {
   EXPECT_GE(turns.count, 100);
 }
 
+// The time of a pass that got its turn at once, while clients write and another pass waits.
+Duration time_of_pass(Duration other_has_waited) {
+  // Each turn takes time, so the pass owes the clients a pause after each read.
+  struct SlowTurns final : TurnWatch {
+    explicit SlowTurns(Runtime& of) : runtime(of) {}
+    void on_turn_end() override {
+      runtime.scheduler().hold(*runtime.scheduler().running(), runtime.now() + 1_ms);
+    }
+    void on_turn_begin() override { runtime.scheduler().note_write(runtime.now()); }
+    Runtime& runtime;
+  };
+  CompactedLog w;
+  w.put_keys(60, 5);
+  w.plan.through = w.log().committed();
+  Duration took;
+  w.run([&](Task& task) {
+    Scope other;
+    {
+      const Result<Mutex::Lock> turn = w.store->lock_compaction(task);
+      task.scheduler().spawn(other, "other pass",
+                             [&](Task& own) { EXPECT_TRUE(w.store->lock_compaction(own)); });
+      EXPECT_TRUE(w.runtime().sleep_for(task, other_has_waited));
+      SlowTurns turns(w.runtime());
+      CompactedWriter writer(w.log());
+      const Instant began = w.runtime().now();
+      task.watch_turns(&turns);
+      EXPECT_TRUE(compact_log(task, w.runtime(), w.log(), w.plan, writer));
+      task.watch_turns(nullptr);
+      took = w.runtime().now() - began;
+      writer.close(task);
+    }
+    other.join(task);
+  });
+  return took;
+}
+
+TEST(Compactor, APassSpeedsUpWhileAnotherHasWaitedTenSeconds) {
+  const Duration usual = time_of_pass(5_s);
+  EXPECT_EQ(time_of_pass(9_s).ns, usual.ns);
+  EXPECT_LT(time_of_pass(11_s).ns, usual.ns);
+}
+
 TEST(Compactor, KeysOfAMegabyteTakeNoMoreMemoryThanOthers) {
   CompactedLog w;
   const std::string key(1_MiB - 100, 'k');

@@ -48,6 +48,12 @@ TEST(AvroText, KeepsTheMeaningOfUnusualNames) {
     EXPECT_EQ(avro_of(text)->canonical(), dq(text));
 }
 
+// Apache Avro's Java library accepts this up to 1.12.0, so registries can hold such schemas.
+TEST(AvroParser, FindsAnOuterRecordWithoutANamespaceFromWithinOne) {
+  EXPECT_EQ(refusal_of(record("R", field("a", record("n.S", field("b", "['null','R']"))))),
+            "accepted");
+}
+
 TEST(AvroReferences, AreWrittenByName) {
   const std::string colour = "{'type':'enum','name':'Colour','symbols':['RED']}";
   const std::string item =

@@ -65,6 +65,24 @@ def branches_are_distinct(root: Type) -> bool:
     )
 
 
+def can_name_outer_records(root: Type) -> bool:
+    """The specification has no way to refer from within a namespace to a type that has none.
+
+    Avro's library finds such a type all the same, but since 1.12.1 only after its definition ends.
+    """
+    defined: set[str] = set()
+
+    def visit(of: Type, outer: tuple[str, ...]) -> bool:
+        if of.name in defined:
+            return of.name not in outer or "." in of.name or "." not in outer[-1]
+        if of.name:
+            defined.add(of.name)
+            outer = (*outer, of.name)
+        return all(visit(child, outer) for child in of.inner + [each.type for each in of.fields])
+
+    return visit(root, ())
+
+
 def default_of(of: Type, within: tuple[Type, ...] = ()) -> Any:
     """A value of the type. A type that holds itself has none, and gets a wrong one."""
     if of.kind == "union":
@@ -91,14 +109,14 @@ class Generator:
         self.count, self.complete = 0, []
         first = self.named("record", 0) if self.chance(0.8) else self.type(0)
         # Confluent's serializers have a format of their own for a schema that is only "bytes".
-        if first.kind == "bytes":
+        if first.kind == "bytes" or not can_name_outer_records(first):
             return self.pair()
         while True:
             second = copy.deepcopy(first)
             self.complete = [each for each in reachable(second) if each.name]
             for _ in range(self.random.choice((1, 1, 1, 2, 2, 3))):
                 self.evolve(self.random.choice(reachable(second)))
-            if branches_are_distinct(second):
+            if branches_are_distinct(second) and can_name_outer_records(second):
                 return self.text(first), self.text(second)
 
     def chance(self, probability: float) -> bool:

@@ -57,6 +57,42 @@ TEST_F(BucketErasure, TakesTrimmedRecordsOutOfAnObjectThatHasLiveOnes) {
   });
 }
 
+TEST_F(BucketErasure, IsNotDelayedByARemainderThatIsNewerThanTheDeletion) {
+  on([&](const Bench& b) {
+    b.create("t");
+    b.write("t", {"secret-1", "secret-2", "public"});
+    b.back_up();
+    trim(b, 1);
+    b.let_pass(kRetention / 2);
+    trim(b, 2);
+    b.let_pass(kRetention * 5 / 4 + 30_s);
+    EXPECT_THAT(holders_of("secret"), IsEmpty());
+  });
+}
+
+// The operator of the source has not kept the backup.
+TEST_F(BucketErasure, ABorrowerDoesNotTakeARemainderForItsHistory) {
+  on([&](const Bench& b) {
+    b.create("t", {{"remote.storage.enable", "true"}});
+    b.write("t", {"secret", "public"});
+    b.back_up();
+  });
+  sim::SimCluster& other = add_second(real_objects());
+  store.refuses_puts = "second/";
+  on(other, [&](const Bench& b) { b.restore({.source = "prod", .topics = "t"}); });
+  on([&](const Bench& b) {
+    trim(b, 1);
+    b.let_pass(kRetention * 3 / 2);
+  });
+  store.refuses_puts.reset();
+  on(other, [&](const Bench& b) {
+    b.let_pass(120_s);
+    EXPECT_FALSE(b.back_up().is_whole);
+    EXPECT_THAT(b.problems(),
+                testing::Contains(testing::HasSubstr("has lost the offsets below 1")));
+  });
+}
+
 TEST_F(BucketErasure, SparesWhatAKeptBackupHas) {
   on([&](const Bench& b) {
     b.create("t");

@@ -74,13 +74,65 @@ TEST_F(LostBucket, IsNotLeftWhileATopicIsTiered) {
   });
 }
 
-TEST_F(LostBucket, AClaimWritesALostMarkerBesideTheNewestBackup) {
+// A lifecycle rule has deleted the oldest objects.
+TEST_F(LostBucket, AClaimWritesALostMarkerAndTrustsNoObjectUntilItIsRead) {
   on([&](const Bench& b) {
-    b.create("t");
+    const TopicId id = b.create("t");
+    b.write("t", {"1"});
     store.objects.erase("prod/" + b.back_up().archive + "/marker");
+    store.objects.erase(objects_of(id).at(0));
     EXPECT_FALSE(admin::create_backup(b.task, b.at, false, b.in(5_s)));
     ASSERT_TRUE(admin::ask_tiers(b.task, b.at, {TierRequest::Action::kClaim}, b.in()));
+    b.let_pass(20_s);
     EXPECT_TRUE(b.back_up().is_whole);
+    b.restore({.topics = "t", .prefix = "old."});
+    EXPECT_THAT(b.read("old.t"), ElementsAre("1"));
+  });
+}
+
+struct LostBroker : WaysBack {
+  LostBroker() : WaysBack(tiny_objects(3)) {}
+};
+
+TEST_F(LostBroker, ItsOnlyReplicaKeepsTheClusterFromLeavingTheBucket) {
+  TopicId id;
+  on([&](const Bench& b) {
+    id = b.create("t");
+    b.back_up();
+  });
+  world.kill(cluster.broker(cluster.leader_of({id, 0}).value()));
+  world.run_for(20_s);
+  on([&](const Bench& b) {
+    const auto left = admin::leave_archive(b.task, b.at, b.in(20_s));
+    ASSERT_FALSE(left);
+    EXPECT_THAT(left.error().text(), HasSubstr("t-0 has no leader"));
+  });
+}
+
+TEST_F(WaysBack, ABusyPartitionKeepsNoOtherFromBeingChecked) {
+  on([&](const Bench& b) {
+    b.configure("taffrail.backup.interval.ms", "10000");
+    const TopicId quiet = b.create("quiet");
+    b.create("busy");
+    b.write("quiet", {"1"});
+    for (int round = 0; round < 8; ++round) {
+      b.write("busy", Values(30, std::string(3000, 'v')));
+      b.let_pass(10_s);
+      if (round == 2) store.objects.erase(objects_of(quiet).at(0));
+    }
+    EXPECT_EQ(objects_of(quiet).size(), 1U);
+  });
+}
+
+TEST_F(LostBucket, TheClusterReportsAnObjectThatItMayNotRead) {
+  on([&](const Bench& b) {
+    const TopicId id = b.create("t");
+    b.write("t", {"1"});
+    b.back_up();
+    store.hides_absence = true;
+    store.objects.erase(objects_of(id).at(0));
+    b.let_pass(620_s);
+    EXPECT_THAT(b.problems(), Contains(AllOf(HasSubstr("backup damaged"), HasSubstr("403"))));
   });
 }
 

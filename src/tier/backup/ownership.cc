@@ -12,6 +12,21 @@ namespace {
 const NoteKind kNoteClaim("tier.claim");
 const NoteKind kNoteLeave("tier.leave");
 
+// I-O3: whatever has deleted the marker may have deleted other objects. No backup is whole for a
+// partition until its leader has read them all, or uploaded its records again.
+Result<> doubt_all_objects(Task& task, const Steward& steward) {
+  const ClusterImage& image = steward.image();
+  Changes changes;
+  for (const auto& [id, topic] : image.topics())
+    for (PartitionKey key{id, 0}; is_uploaded(image, topic) && image.find_partition(key);
+         ++key.partition) {
+      const DamageItem known = damage_item(image, key);
+      const DamageItem all{key, Offset(0), Offset(INT64_MAX)};
+      changes.push_back({all.name(), known == DamageItem{} ? "" : known.encode(), all.encode()});
+    }
+  return steward.commit(task, std::move(changes));
+}
+
 }  // namespace
 
 Result<> claim_archive(Task& task, Steward& steward) {
@@ -25,11 +40,15 @@ Result<> claim_archive(Task& task, Steward& steward) {
   steward.bucket = TRY(steward.shard.buckets().open(task, ""));
   const std::vector<BackupRecord> known = usable_backups(steward.image());
   const auto listed = TRY(steward.list_ids(task, backups_folder(after.name)));
-  Result<> marked = check_marker(task, *steward.bucket, after, steward.soon());
+  const Result<> marked = check_marker(task, *steward.bucket, after, steward.soon());
   // The newest backup identifies the bucket as well as the marker did.
-  if (!marked && !known.empty() && listed.contains(known.back().id))
-    marked = write_marker(task, *steward.bucket, after, steward.soon());
-  TRY(marked);
+  if (!marked && marked.error().code == Errc::kRefused && !known.empty() &&
+      listed.contains(known.back().id)) {
+    TRY(doubt_all_objects(task, steward));
+    TRY(write_marker(task, *steward.bucket, after, steward.soon()));
+  } else {
+    TRY(marked);
+  }
   std::vector<BackupRecord> unknown;
   for (const auto& [id, dated] : listed)
     if (!steward.image().archive_items().contains(item_key(id)))
@@ -61,7 +80,11 @@ Result<> leave_archive(Task& task, const Steward& steward, const std::string& na
   std::set<TopicId> topics;
   for (const auto& [id, topic] : image.topics()) topics.insert(id);
   for (const auto& [key, report] : steward.ask_confirmed(task, topics))
-    if (report.start < report.local_start)
+    if (report.leader == kNoBroker)
+      return fail(
+          Errc::kUnavailable,
+          steward.place_of(key) + " has no leader, and may need the bucket for its records");
+    else if (report.start < report.local_start)
       return fail(Errc::kUnavailable,
                   fmt::format("{} still has records below offset {} that are only in the bucket; "
                               "remote.log.delete.on.disable=true deletes them",

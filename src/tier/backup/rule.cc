@@ -64,8 +64,10 @@ Offset RemovalRule::unneeded_below(const ObjectKey& object, WallTime modified,
   else if (const auto line = evidence_.find({object.partition, object.line});
            line != evidence_.end())
     shown = line->second;
-  // After an unclean election, a newer object may hold other records at deleted offsets.
-  if (modified >= shown.dated) return {};
+  // After an unclean election, a newer object may hold other records at deleted offsets. The
+  // original of a remainder has passed this test.
+  if (shown.dated == WallTime{} || (modified >= shown.dated && object.remainder == Offset(0)))
+    return {};
   Offset end = deleted_below(object.id, shown.generation, shown.start);
   end = std::min(end, covered_from(object));
   if (present == nullptr) return end;

@@ -152,9 +152,13 @@ std::vector<TierFinding> Steward::recorded_damage() const {
   for (const DamageItem& item : damage_items(image()))
     if (!item.is_mended() && image().find_partition(item.key) != nullptr)
       all.push_back({"object damaged", place_of(item.key),
-                     fmt::format("an object with offsets from {} to {} was damaged or missing, and "
-                                 "no leader has read it since",
-                                 item.start.value, item.end.value - 1),
+                     item.end == Offset(INT64_MAX)
+                         ? fmt::format("the bucket had lost its marker, and no leader has read the "
+                                       "objects from offset {} on since",
+                                       item.start.value)
+                         : fmt::format("an object with offsets from {} to {} was damaged or "
+                                       "missing, and no leader has read it since",
+                                       item.start.value, item.end.value - 1),
                      true});
   return all;
 }

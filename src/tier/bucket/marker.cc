@@ -25,7 +25,9 @@ Result<> check_marker(Task& task, s3::Bucket& bucket, const ArchiveRecord& archi
                             "the newest backup, and `taffrail tier leave` gives the backups up",
                             key));
   if (TRY(read).bytes == marker_bytes(archive)) return {};
-  return fail(Errc::kUnavailable, fmt::format("the object {} is damaged", key));
+  return fail(
+      Errc::kUnavailable,
+      fmt::format("the object {} is damaged; delete it, and run `taffrail tier claim`", key));
 }
 
 }  // namespace taffrail::tier

@@ -71,7 +71,7 @@ Result<> BorrowedCopier::copy_next(Task& task, const PartitionKey& key) {
       note.says("copies the borrowed object of {} with offset {}", key.text(), from.value)
           .about(subject::log(key.text()));
     });
-    TRY(copy_object(task, table, row.object));
+    TRY(copy_object(task, table, row.object, from));
     end = row.end;
   }
   partition = borrower(key);
@@ -89,7 +89,8 @@ Result<> BorrowedCopier::copy_next(Task& task, const PartitionKey& key) {
   return partition->tiering().change(task, view.epoch, raise, runtime.now() + kBorrowedRequestTime);
 }
 
-Result<> BorrowedCopier::copy_object(Task& task, const ColdTable& table, const ObjectId& id) {
+Result<> BorrowedCopier::copy_object(Task& task, const ColdTable& table, const ObjectId& id,
+                                     Offset from) {
   Runtime& runtime = broker_.runtime();
   const auto deadline = [&] { return runtime.now() + kBorrowedRequestTime; };
   const auto own = TRY(shard_.buckets().own(task, runtime.now(), deadline()));
@@ -97,6 +98,8 @@ Result<> BorrowedCopier::copy_object(Task& task, const ColdTable& table, const O
   if (!archive) return fail(Errc::kUnavailable, "the metadata names no archive");
   const std::string folder = folder_of(archive->name, table.key);
   const ColdObjects::Whole object = TRY(objects_.whole(task, table, id, kBorrowedRequestTime));
+  // The source may have erased records that its backup no longer keeps.
+  TRY(object.footer.check_holds(from));
   TRY(own->put(task, folder + object.footer.name(), object.bytes, deadline()));
   TRY(read_footer(task, *own, folder, table.state->line, id, deadline()));
   // This copy becomes the only one, so it rests on the same proofs as a local drop.

@@ -27,7 +27,7 @@ class BorrowedCopier {
   Partition* borrower(const PartitionKey& key) const;
   void run(Task& task);
   Result<> copy_next(Task& task, const PartitionKey& key);
-  Result<> copy_object(Task& task, const ColdTable& table, const ObjectId& id);
+  Result<> copy_object(Task& task, const ColdTable& table, const ObjectId& id, Offset from);
 
   Shard& shard_;
   BrokerContext& broker_;

@@ -1,6 +1,6 @@
 // The leader of group 0 verifies the newest backup in small turns, one in each interval of backups.
-// Each turn goes on where the last has ended, and the check stays at the first damage that it
-// finds.
+// Each turn goes on with the next partition, from where the last turn for that one has ended. The
+// check stays at the first damage that it finds.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -46,8 +46,8 @@ class SelfCheck final : public Part {
     std::string archive = {};
     std::optional<Instant> checked = {};
     std::optional<Instant> rehearsed = {};
-    std::optional<PartitionKey> key = {};  ///< With `at`, where the next turn begins.
-    Offset at = {};
+    std::optional<PartitionKey> key = {};         ///< The next turn begins with it.
+    std::map<PartitionKey, Offset> reached = {};  ///< For those that are read in part.
     std::optional<TierFinding> damage = {};
     std::vector<TierFinding> refusals = {};
   };
@@ -81,21 +81,23 @@ class SelfCheck final : public Part {
     broker_.runtime().note(kNoteSelfCheck, [&](Note& note) { note.says("checks backup {}", id); });
     RestoreRecord what{"verification", "", steward.archive.name, id};
     const auto opened = BackupReader::open(task, shard_, what);
-    if (!opened && !backup::is_lost(opened.error())) return std::unexpected(opened.error());
-    std::optional<Gap> gap;
-    if (opened) gap = TRY(read_on(task, **opened));
-    if (opened && !gap) {
+    const auto read = opened ? read_on(task, **opened) : std::unexpected(opened.error());
+    if (read && !*read) {
       state_.damage.reset();
       return rehearse(task, **opened, what);
     }
+    // The marker was readable, so a refusal concerns this object, as it does an archived one.
+    if (!read && !backup::is_lost(read.error()) && read.error().code != Errc::kRefused)
+      return std::unexpected(read.error());
     // The backup may have expired meanwhile, or have lost a line to a purge.
     TRY(steward.commit(task, {}));
     const BackupRecord now = TRY(backup::find_usable(image(), id));
     if (opened && now.trouble != (*opened)->manifest().backup.trouble) return {};
-    if (!opened) {
-      state_.damage = {"backup damaged", id, opened.error().detail(), true};
+    if (!read) {
+      state_.damage = {"backup damaged", id, read.error().detail(), true};
       return {};
     }
+    const std::optional<Gap>& gap = *read;
     const PartitionKey key = *state_.key;
     state_.damage = {"backup damaged", id,
                      fmt::format("{}: {}. `taffrail backup verify` lists all that is missing",
@@ -122,23 +124,23 @@ class SelfCheck final : public Part {
       state_.key =
           all[static_cast<size_t>(broker_.runtime().random().between(0, std::ssize(all) - 1))]->key;
     auto next = std::ranges::lower_bound(all, *state_.key, {}, &TierPartition::key);
+    std::erase_if(state_.reached, [&](const auto& one) { return !backup.has(one.first); });
     int steps = 0;
     for (size_t left = all.size(); left > 0 && steps < kStepsOfTurnMax; --left, ++next) {
       if (next == all.end()) next = all.begin();
       const TierPartition& of = **next;
-      if (std::exchange(state_.key, of.key) != of.key || state_.at >= of.end) state_.at = {};
+      state_.key = of.key;
       std::vector<Gap> gaps;
-      Offset at = state_.at;
+      Offset at = state_.reached[of.key];
       const auto goes_on = [&] {
         if (!gaps.empty()) return false;
-        state_.at = at;
+        state_.reached[of.key] = at;
         return steps++ < kStepsOfTurnMax;
       };
       TRY(backup.verify(task, of, at, goes_on, gaps));
       if (!gaps.empty()) return gaps.front();
-      if (at < of.end) break;
+      if (at >= of.end) state_.reached.erase(of.key);
       state_.key = PartitionKey{of.key.topic, of.key.partition + 1};
-      state_.at = {};
     }
     return std::nullopt;
   }

@@ -8,10 +8,10 @@ import ssl
 import time
 from urllib.parse import parse_qsl
 
-from botocore.auth import S3SigV4Auth
+from botocore.auth import S3SigV4Auth, _host_from_url
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
-from botocore.utils import percent_encode
+from botocore.utils import percent_encode, switch_to_virtual_host_style
 
 from harness.memory_store import Answer, MemoryStore, StoreHandler, utc, xml
 
@@ -22,10 +22,11 @@ LIFE_SECONDS = 8
 
 
 class MockStore(MemoryStore):
-    def __init__(self, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(self, tls: ssl.SSLContext | None = None, port: int = 0) -> None:
         self.keys: dict[str, tuple[Credentials, float]] = {}
         self.token = ""  # A source demands it.
-        super().__init__(Handler, tls)
+        self.is_virtual_hosted = False  # The bucket is in the host name, and not in the path.
+        super().__init__(Handler, tls, port)
 
     def issue(self, token_name: str) -> dict[str, str]:
         """Without a name for the token, the keys are permanent."""
@@ -41,6 +42,8 @@ class Handler(StoreHandler):
     server: MockStore
 
     def answer(self, body: bytes) -> Answer:
+        if self.server.is_virtual_hosted:
+            self.path = "/logs" + self.path
         return super().answer(body) if self.path.startswith("/logs") else self.source(body)
 
     def source(self, body: bytes) -> Answer:
@@ -63,7 +66,7 @@ class Handler(StoreHandler):
         return 403, xml(ErrorResponse=xml(Error=xml(Code="AccessDenied", Message=echo)))
 
     def check_login(self, path: str, query: dict[str, str]) -> str:
-        """The code of the error. botocore encodes path and query itself."""
+        """The code of the error. botocore derives the host, and encodes path and query."""
         given = self.headers["authorization"]
         keys, end = self.server.keys.get(given.split("=")[1].split("/")[0], (None, 0))
         if keys is None or keys.token != self.headers["x-amz-security-token"]:
@@ -72,6 +75,10 @@ class Handler(StoreHandler):
         headers = {k: v for k, v in self.headers.items() if k.lower() not in unsigned}
         url = self.server.endpoint + percent_encode(path, safe="/~")
         request = AWSRequest(self.command, url, headers, params=query)
+        if self.server.is_virtual_hosted:
+            switch_to_virtual_host_style(request, "s3v4")
+        if self.headers["host"] != _host_from_url(request.url):
+            return "WrongHost"
         request.context["timestamp"] = self.headers["x-amz-date"]
         signer = S3SigV4Auth(keys, "s3", REGION)
         text = signer.string_to_sign(request, signer.canonical_request(request))

@@ -52,13 +52,13 @@ class StoreHandler(BaseHTTPRequestHandler):
 
     def respond(self) -> None:
         body = self.rfile.read(int(self.headers["content-length"] or 0))
-        self.range = ""
+        self.response_headers: dict[str, str] = {}
         status, text = self.answer(body)
         data = text.encode() if isinstance(text, str) else text
         self.send_response(status)
         self.send_header("Content-Length", str(len(data)))
-        if self.range:
-            self.send_header("Content-Range", self.range)
+        for name, value in self.response_headers.items():
+            self.send_header(name, value)
         self.end_headers()
         self.wfile.write(data)
 
@@ -91,7 +91,7 @@ class StoreHandler(BaseHTTPRequestHandler):
         first, last = self.headers["range"].removeprefix("bytes=").split("-")
         wanted = slice(int(first), int(last) + 1) if first else slice(-int(last), None)
         start, end, _step = wanted.indices(len(objects[key]))
-        self.range = f"bytes {start}-{end - 1}/{len(objects[key])}"
+        self.response_headers["Content-Range"] = f"bytes {start}-{end - 1}/{len(objects[key])}"
         return 206, objects[key][wanted]
 
     def page(self, query: dict[str, str]) -> str:

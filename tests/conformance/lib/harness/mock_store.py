@@ -19,6 +19,8 @@ REGION = "eu-west-1"
 ROLE = "arn:aws:iam::123456789012:role/a+b"
 ROLES = "/latest/meta-data/iam/security-credentials/"
 LIFE_SECONDS = 8
+ENCRYPTION = "x-amz-server-side-encryption"
+ENCRYPTION_KEY = f"{ENCRYPTION}-aws-kms-key-id"
 
 
 class MockStore(MemoryStore):
@@ -26,6 +28,8 @@ class MockStore(MemoryStore):
         self.keys: dict[str, tuple[Credentials, float]] = {}
         self.token = ""  # A source demands it.
         self.is_virtual_hosted = False  # The bucket is in the host name, and not in the path.
+        self.demanded: dict[str, str] = {}  # Each PUT must have exactly these encryption headers.
+        self.confirmed: dict[str, str] = {}  # The response to an allowed PUT has these headers.
         super().__init__(Handler, tls, port)
 
     def issue(self, token_name: str) -> dict[str, str]:
@@ -85,4 +89,14 @@ class Handler(StoreHandler):
         signer._inject_signature_to_request(request, signer.signature(text, request))
         if request.headers["Authorization"] != given:
             return "SignatureDoesNotMatch"
-        return "ExpiredToken" if time.time() > end else ""
+        return "ExpiredToken" if time.time() > end else self.check_encryption()
+
+    def check_encryption(self) -> str:
+        """The code of the error. Only an upload may ask for encryption."""
+        asked = {k.lower(): v for k, v in self.headers.items() if k.lower().startswith(ENCRYPTION)}
+        if self.command != "PUT":
+            return "InvalidArgument" if asked else ""
+        if asked != self.server.demanded:
+            return "AccessDenied"
+        self.response_headers |= self.server.confirmed
+        return ""

@@ -70,10 +70,20 @@ class Store:
     def keys(self) -> list[str]:
         return self.bucket.keys()
 
-    def move(self, key: str, to: str) -> None:
+    def filer(self) -> contextlib.closing[HTTPConnection]:
         port = next(word for word in self.command if word.startswith("-filer.port=")).split("=")[1]
+        return contextlib.closing(HTTPConnection("127.0.0.1", int(port), timeout=30))
+
+    def read(self, key: str) -> bytes:
+        with self.filer() as filer:
+            filer.request("GET", f"/buckets/logs/{key}")
+            if (response := filer.getresponse()).status != 200:
+                raise RuntimeError(f"SeaweedFS does not read {key}: {response.status}")
+            return response.read()
+
+    def move(self, key: str, to: str) -> None:
         path = f"/buckets/logs/{to}?mv.from=/buckets/logs/{key}"
-        with contextlib.closing(HTTPConnection("127.0.0.1", int(port), timeout=30)) as filer:
+        with self.filer() as filer:
             filer.request("POST", path)
             if (status := filer.getresponse().status) >= 300:
                 raise RuntimeError(f"SeaweedFS does not move {key}: {status}")

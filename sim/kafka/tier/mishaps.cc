@@ -282,7 +282,7 @@ Result<> BackingUp::leave() {
     }
     for (const PartitionKey& key : history_.partitions(at_))
       TRY(require(!history_.topics[key.topic].is_tiered &&
-                      history_.log(key).local_start <= history_.log(key).start,
+                      history_.log(key).table.local_start <= history_.log(key).start,
                   history_.topics[key.topic].name + " still has records in the bucket only"));
     return {};
   };

@@ -260,7 +260,8 @@ void add_backup(Subcommand root) {
   });
   c.after_parsing([&o, is_live](Parsed&) -> Result<> {
     if (*is_live || !o.file.empty()) return {};
-    return fail(Errc::kInvalid, "FILE is required, or one of create, ls, keep, rm and restore");
+    return fail(Errc::kInvalid,
+                "FILE is required, or one of create, ls, keep, rm, verify and restore");
   });
 }
 

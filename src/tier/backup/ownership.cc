@@ -2,6 +2,7 @@
 // its archive over as it is, or forgets it.
 #include <fmt/core.h>
 
+#include "base/internal_topics.h"
 #include "controller/image/rewinds.h"
 #include "tier/backup/steward.h"
 #include "tier/bucket/marker.h"
@@ -78,7 +79,8 @@ Result<> leave_archive(Task& task, const Steward& steward, const std::string& na
   if (const auto archive = archive_of(image); !archive || archive->name != name) return {};
   if (const auto why = why_archive_is_needed(image)) return fail(Errc::kRefused, *why);
   std::set<TopicId> topics;
-  for (const auto& [id, topic] : image.topics()) topics.insert(id);
+  for (const auto& [id, topic] : image.topics())
+    if (!is_internal_topic(topic.name)) topics.insert(id);
   for (const auto& [key, report] : steward.ask_confirmed(task, topics))
     if (report.leader == kNoBroker)
       return fail(

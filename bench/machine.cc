@@ -66,11 +66,16 @@ void drop_scratch() {
   fs::remove_all(g_scratch, ignored);
 }
 
-// Only calls that a signal handler may make.
+// Only calls that a signal handler may make. fork() would wait for the locks of malloc.
 void on_interrupt(int) {
-  ::signal(SIGHUP,
-           SIG_IGN);  // The terminal may end with this process, before the files are removed.
-  if (g_scratch[0] != 0 && ::fork() == 0) ::execl("/bin/rm", "rm", "-rf", g_scratch, nullptr);
+  // The terminal may end with this process, before the files are removed.
+  ::signal(SIGHUP, SIG_IGN);
+  // The brokers end with this process, and may create files until then.
+  constexpr const char* kRemove = R"(rm -rf "$0" 2>/dev/null || { sleep 1; rm -rf "$0"; })";
+  if (g_scratch[0] != 0 && ::_Fork() == 0) {
+    ::signal(SIGINT, SIG_IGN);
+    ::execl("/bin/sh", "sh", "-c", kRemove, g_scratch, nullptr);
+  }
   ::_exit(130);
 }
 

@@ -363,7 +363,8 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
     return fmt::format("Schema validation cannot be enabled for the topic {}.", topic);
   if (!is_config_true(after, kWriteCachingConfig)) {
     if (!is_config_true(after, kDeliverCachedConfig)) return std::nullopt;
-    return fmt::format("{}=true needs {}=true.", kDeliverCachedConfig, kWriteCachingConfig);
+    return fmt::format("{}=true needs {}=true. Turn both on, or both off.", kDeliverCachedConfig,
+                       kWriteCachingConfig);
   }
   if (is_internal_topic(topic) || topic == security::kSchemasTopic)
     return fmt::format("{} cannot be enabled for the topic {}.", kWriteCachingConfig, topic);

@@ -178,7 +178,7 @@ bool ShardService::is_in_use() const {
   if (!has_concerned_topic_)
     has_concerned_topic_ = std::ranges::any_of(image.topics(), [&](const auto& each) {
       return each.second.configs.contains(kRetentionPausedConfig) ||
-             (has_bucket() && is_uploaded(image, each.second));
+             is_uploaded(image, each.second);
     });
   return *has_concerned_topic_;
 }

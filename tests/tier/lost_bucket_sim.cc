@@ -1,5 +1,7 @@
 // Goal: a cluster notices by itself that its bucket has lost something, and has a way on from each
 // such loss. Method: a simulated store loses objects, and the operator follows the messages.
+#include "api/tiers.h"
+#include "client/producer/transactional_producer.h"
 #include "tier/support/ways_back.h"
 
 namespace taffrail::test {
@@ -75,7 +77,7 @@ TEST_F(LostBucket, IsNotLeftWhileATopicIsTiered) {
 }
 
 // A lifecycle rule has deleted the oldest objects.
-TEST_F(LostBucket, AClaimWritesALostMarkerAndTrustsNoObjectUntilItIsRead) {
+TEST_F(LostBucket, AClaimWritesALostMarkerAndEachPartitionLooksForItsObjects) {
   on([&](const Bench& b) {
     const TopicId id = b.create("t");
     b.write("t", {"1"});
@@ -83,10 +85,70 @@ TEST_F(LostBucket, AClaimWritesALostMarkerAndTrustsNoObjectUntilItIsRead) {
     store.objects.erase(objects_of(id).at(0));
     EXPECT_FALSE(admin::create_backup(b.task, b.at, false, b.in(5_s)));
     ASSERT_TRUE(admin::ask_tiers(b.task, b.at, {TierRequest::Action::kClaim}, b.in()));
-    b.let_pass(20_s);
+    (void)b.back_up();
+    b.let_pass(5_s);
     EXPECT_TRUE(b.back_up().is_whole);
     b.restore({.topics = "t", .prefix = "old."});
     EXPECT_THAT(b.read("old.t"), ElementsAre("1"));
+  });
+}
+
+struct RemovedBucket : WaysBack {
+  explicit RemovedBucket(const std::shared_ptr<bool>& flag = std::make_shared<bool>())
+      : WaysBack({.brokers = 1,
+                  .config = {},
+                  .adjust =
+                      [flag](uint32_t, NodeConfig& config) {
+                        if (*flag) config.tier = {};
+                      }}),
+        is_removed(flag) {}
+  std::shared_ptr<bool> is_removed;  ///< From the next start on.
+};
+
+TEST_F(RemovedBucket, IsAProblemWhileBackupsAreOn) {
+  on([&](const Bench& b) {
+    b.create("t");
+    b.back_up();
+  });
+  *is_removed = true;
+  world.restart(cluster.broker(0));
+  on([&](const Bench& b) {
+    ASSERT_TRUE(admin::leave_archive(b.task, b.at, b.in()));
+    EXPECT_THAT(b.problems(), Contains(HasSubstr("unset taffrail.backup")));
+  });
+  EXPECT_TRUE(cluster.node(0)->context().tiers().is_in_use());
+  on([&](const Bench& b) {
+    ASSERT_TRUE(b.alter("t", "taffrail.backup", "false"));
+    EXPECT_THAT(b.problems(), IsEmpty());
+  });
+}
+
+TEST_F(WaysBack, ALostTailIsUploadedAgainWhileItsTransactionIsOpen) {
+  on([&](const Bench& b) {
+    b.configure("taffrail.backup.interval.ms", "10000");
+    const TopicId id = b.create("t");
+    client::TransactionalProducer producer(b.at, {"open", 15_min});
+    ASSERT_TRUE(producer.init(b.task, b.in()) && producer.begin());
+    ASSERT_TRUE(producer.send(b.task, "t", 0, {"k", "open"}).value().wait(b.task));
+    b.write("t", {"1"});
+    b.back_up();
+    store.objects.erase(objects_of(id).at(0));
+    b.let_pass(60_s);
+    b.restore({.topics = "t", .prefix = "old."});
+    EXPECT_THAT(b.read("old.t"), ElementsAre("1"));
+    producer.close(b.task);
+  });
+}
+
+TEST_F(WaysBack, AVerificationReportsADamagedManifestAndTheWayOn) {
+  on([&](const Bench& b) {
+    b.create("t");
+    const BackupRecord made = b.back_up();
+    store.objects.at("prod/" + made.archive + "/backups/" + made.id).bytes.back() ^= 1;
+    const RestoreRecord what{.archive = made.archive, .backup = made.id};
+    const TierFinding found = admin::verify_backup(b.task, b.at, what, b.in())->findings.at(0);
+    EXPECT_TRUE(found.is_problem);
+    EXPECT_THAT(found.text, HasSubstr("--id"));
   });
 }
 

@@ -228,7 +228,7 @@ Result<> BackingUp::see_garbage_go() {
       if (backup.site == at_ && backup.record.is_kept && !backup.record.is_expired)
         (void)remove_backup(&backup);
     TRY(tend());
-    return require(false, *garbage.begin() + " stays");
+    return require(false, judge_.describe(*garbage.begin()) + " stays");
   };
   return repeat("see deleted records go", are_gone, [&] { return garbage.size(); });
 }

@@ -109,6 +109,16 @@ std::string BucketJudge::stored_path(const std::string& path) const {
   return next != objects_.end() && next->first.starts_with(path) ? next->first : path;
 }
 
+std::string BucketJudge::describe(const std::string& path) {
+  const std::shared_ptr<const tier::Footer> footer = objects_.at(path).footer;
+  if (footer == nullptr) return path;
+  const PartitionKey key = key_in_path(path)->partition;
+  const Branch& now = history_.log(key);
+  return fmt::format("{} (offsets {} to {} of {}, whose generation {:x} starts at {})", path,
+                     footer->first().value, footer->id.end.value - 1,
+                     history_.topics[key.topic].name, now.table.generation, now.start.value);
+}
+
 bool BucketJudge::has_remainder(const std::string& path) const {
   const auto next = objects_.upper_bound(path);
   if (next == objects_.end()) return false;

@@ -65,6 +65,8 @@ class BucketJudge final : public HistoryReader {
   std::vector<std::string> paths_of(const PartitionKey& key);
   /// Whether the backup needs records of that object for a partition in which it is whole.
   bool is_named(const Backup& backup, const std::string& path);
+  /// The path, and for an object of records its offsets beside the start of its partition.
+  std::string describe(const std::string& path);
   /// Whether the store has a remainder of that object too.
   bool has_remainder(const std::string& path) const;
   /// The bundles of the site's archive, and its objects that hold a deleted or replaced batch.

@@ -142,7 +142,18 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
   if (backup.manifest->backup.trouble.starts_with("table-0: remote.log.copy.disable"))
     history_.blame(
         violated(kWholeBackup, "the backup {} does not wait for a topic that is not tiered", id));
-  for (const TierPartition& entry : backup.manifest->partitions) find_branch(backup, entry);
+  for (const TierPartition& entry : backup.manifest->partitions) {
+    const auto reaches_it = [&](const Branch& one) { return one.end >= entry.end; };
+    if (std::ranges::any_of(history_.branches(entry.key), reaches_it) || !entry.is_bundled()) {
+      find_branch(backup, entry);
+      continue;
+    }
+    // A bundle may hold committed records that no broker has applied yet.
+    history_.fit(entry.key, 0, entry.end, [&, this](const Branch&) -> std::optional<Violation> {
+      find_branch(backup, entry);
+      return std::nullopt;
+    });
+  }
   for (const TierQueueStart& queue : backup.manifest->queues) {
     if (queue.group != kJobs || history_.topics[queue.key.topic].origin != nullptr) continue;
     history_.fit(queue.key, 0, {}, [=, this](const Branch& log) -> std::optional<Violation> {

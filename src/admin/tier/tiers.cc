@@ -79,7 +79,8 @@ Result<BackupRecord> choose_backup(Task& task, client::Cluster& cluster, Restore
   if (what.backup.empty()) {
     if (std::ranges::adjacent_find(all, std::not_equal_to(), &BackupRecord::archive) != all.end())
       return fail(Errc::kInvalid,
-                  "several clusters have written to that bucket; choose a backup with --id");
+                  "several clusters have written to that bucket, or one has begun a new archive; "
+                  "choose a backup with --id");
     std::erase_if(all, [&](const BackupRecord& one) { return at && one.time > *at; });
     // An unreadable backup has its time only in its id.
     if (const auto last = std::ranges::max_element(all, {}, &BackupRecord::id);

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "admin/tier/tiers.h"
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "base/text/times.h"
 #include "cli/completion.h"
@@ -248,6 +249,22 @@ Result<TierReply> run_verification(Task& task, Session& session, client::Cluster
   return admin::verify_backup(task, cluster, what, session.deadline(), watch);
 }
 
+/// The topic's gaps, each as "PARTITION:FIRST-LAST".
+std::string missing_in(const RestoreRecord& restore, const TopicId& topic) {
+  std::string all;
+  for (const std::string& gap : restore.purged) {
+    const auto parts = split_at(gap, "/");
+    if (parts.size() != 4 || parts[1] != topic.text()) continue;
+    const auto ends = split_at(parts[3], "-");
+    if (ends.front() == ends.back()) continue;
+    append_item(all,
+                fmt::format("{}:{}-{}", parts[2], ends.front(),
+                            parse_number<int64_t>(ends.back()).value_or(0) - 1),
+                ",");
+  }
+  return all;
+}
+
 Result<ExitCode> backup_verify(Task& task, Session& session, const BackupRestore& o) {
   return with_bucket(task, session, [&](client::Cluster& cluster) -> Result<ExitCode> {
     const RestoreRecord what = TRY(choose_for_restore(task, session, cluster, o));
@@ -255,10 +272,11 @@ Result<ExitCode> backup_verify(Task& task, Session& session, const BackupRestore
     std::map<TopicId, int64_t> offsets;
     for (const TierPartition& one : reply.partitions) offsets[one.key.topic] += one.end - one.start;
     std::ranges::sort(reply.topics, {}, &TierTopic::name);
-    Table table{{"TOPIC", "PARTITIONS", "OFFSETS"}, {}};
+    Table table{{"TOPIC", "PARTITIONS", "OFFSETS", "MISSING"}, {}};
     for (const TierTopic& topic : reply.topics)
       table.rows.push_back({topic.name, int64_t{topic.partitions},
-                            topic.is_uploaded ? Value(offsets[topic.id]) : Value()});
+                            topic.is_uploaded ? Value(offsets[topic.id]) : Value(),
+                            text_or_null(missing_in(reply.restores.front(), topic.id))});
     TRY(session.out.rows(task, table, "the backup has no topics"));
     TRY(print_restore_remarks(task, session.out, reply.restores.front()));
     const ExitCode code = TRY(print_tier_findings(task, session.out, reply));

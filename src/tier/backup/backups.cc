@@ -305,6 +305,12 @@ class Backups final : public Part {
       request.topics.push_back(id);
     }
     if (reply.topics.empty() && image().archive_items().empty()) return reply;
+    if (reply.archive.name.empty() && !reply.topics.empty() &&
+        shard_.broker().config().tier.url.empty())
+      reply.findings.push_back({"bucket unreachable", "cluster",
+                                "no backup is taken without the setting tier.url; set it, or unset "
+                                "taffrail.backup on the cluster and its topics",
+                                true});
     TierReply reported;
     for (auto& [key, report] : steward.ask(task, request, &reported))
       reply.partitions.push_back(std::move(report));

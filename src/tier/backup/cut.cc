@@ -125,7 +125,7 @@ class Cut {
       if (!entry.is_repeated) awaited.insert(key);
     for (Duration pause = 10_ms; !awaited.empty() && (is_last || !has_failed_);
          pause = std::min(pause * 2, 1_s)) {
-      TierRequest request{Action::kUpload, kStepMs, steward_.archive.name};
+      TierRequest request{Action::kUpload, kStepMs, edition_of(steward_.image())};
       request.cut = number_;
       for (const PartitionKey& key : awaited) {
         if (request.topics.empty() || request.topics.back() != key.topic)

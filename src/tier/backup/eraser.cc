@@ -9,8 +9,8 @@ namespace {
 
 const NoteKind kNoteRemainder("tier.put_remainder");
 
-/// An upload that was never committed may end after the next object of the table.
-constexpr int kCleanInARowMax = 2;
+/// A pass reads so many new footers of a line, and the next goes on.
+constexpr int kReadsOfLineMax = 8;
 constexpr size_t kErasedAtOnce = 16;
 constexpr Duration kWholeObjectTime = 5_min;
 
@@ -20,24 +20,30 @@ void Eraser::see(Task& task, const s3::Listed& listed) {
   const std::optional<ObjectKey> key = parse_key(listed.key);
   if (!key) return;
   if (const std::pair generation(LineKey(key->partition, key->line), key->id.generation);
-      std::exchange(generation_, generation) != generation)
-    clean_in_a_row_ = 0;
+      generation != line_.generation)
+    line_ = {generation};
   const Offset start = rule_.unneeded_below(*key, listed.modified, nullptr);
   if (start == Offset(0) || start >= key->id.end || rule_.goes_soon(*key)) return;
-  // A tail may reach over any number of the table's objects.
-  if (clean_in_a_row_ >= kCleanInARowMax && !is_tail(key->id)) return;
+  // Tails and uncommitted uploads overlap the table's objects, so several may hold the start. But
+  // such an object would hold all that lies between the start and its own end.
+  if (listed.size_bytes <= line_.live_bytes) return;
   const std::pair name(key->id.random, key->remainder);
-  if (!figures_.firsts.contains(name)) {
+  if (!figures_.outlines.contains(name)) {
+    if (line_.reads++ >= kReadsOfLineMax) return;
     pause_();
     const Result<Footer> footer =
         read_footer_at(task, *steward_.bucket, listed.key, steward_.soon());
     if (!footer) return;  // The next pass tries again.
-    figures_.firsts[name] = footer->first();
+    const Block& last = footer->blocks.back();
+    figures_.outlines[name] = {footer->first(), last.position + last.size_bytes};
   }
-  if ((firsts_[name] = figures_.firsts[name]) < start)
+  const ObjectOutline outline = outlines_[name] = figures_.outlines[name];
+  if (outline.first < start) {
     found_.push_back({listed, *key});
-  else if (!is_tail(key->id))
-    ++clean_in_a_row_;
+  } else if (outline.first >= line_.live_end) {
+    line_.live_bytes += outline.batch_bytes;
+    line_.live_end = key->id.end;
+  }
 }
 
 std::vector<Offset> Eraser::ask_starts(Task& task, std::span<const Found> objects) const {
@@ -71,7 +77,7 @@ Result<> Eraser::store_remainder(Task& task, Found& object, Offset start) {
   });
   if (!footer) return std::unexpected(footer.error());
   // The batch that holds the start stays, as in the log.
-  figures_.firsts[{key.id.random, rest ? rest->first : key.remainder}] = start;
+  figures_.outlines[{key.id.random, rest ? rest->first : key.remainder}] = {start};
   if (!rest) return {};
   const std::string name =
       folder_of(steward_.archive.name, key.partition) + name_of(key.line, key.id, rest->first);
@@ -87,7 +93,7 @@ Result<> Eraser::store_remainder(Task& task, Found& object, Offset start) {
 
 Result<> Eraser::erase(Task& task,
                        const std::function<Result<>(const std::vector<std::string>&)>& remove) {
-  figures_.firsts = std::move(firsts_);
+  figures_.outlines = std::move(outlines_);
   for (std::span<Found> left(found_); !left.empty();) {
     const std::span<Found> some = left.first(std::min(left.size(), kErasedAtOnce));
     left = left.subspan(some.size());

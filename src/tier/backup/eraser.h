@@ -28,6 +28,13 @@ class Eraser {
     Offset remainder = {};  ///< The first offset of the one that is stored.
   };
 
+  struct Line {
+    std::pair<LineKey, int64_t> generation = {};
+    int reads = 0;
+    ByteCount live_bytes = 0;  ///< At least so many lie between the start and `live_end`.
+    Offset live_end = {};
+  };
+
   Result<> store_remainder(Task& task, Found& object, Offset start);
   std::vector<Offset> ask_starts(Task& task, std::span<const Found> objects) const;
 
@@ -35,9 +42,8 @@ class Eraser {
   const RemovalRule& rule_;
   RemovalFigures& figures_;
   const std::function<void()>& pause_;
-  std::pair<LineKey, int64_t> generation_;  ///< That of the last object.
-  int clean_in_a_row_ = 0;
-  FirstOffsets firsts_;
+  Line line_;  ///< That of the last object.
+  ObjectOutlines outlines_;
   std::vector<Found> found_;
 };
 

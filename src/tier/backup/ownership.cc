@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include "base/internal_topics.h"
+#include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
+#include "runtime/entropy.h"
 #include "tier/backup/steward.h"
 #include "tier/bucket/marker.h"
 
@@ -13,19 +15,15 @@ namespace {
 const NoteKind kNoteClaim("tier.claim");
 const NoteKind kNoteLeave("tier.leave");
 
-// I-O3: whatever has deleted the marker may have deleted other objects. No backup is whole for a
-// partition until its leader has read them all, or uploaded its records again.
-Result<> doubt_all_objects(Task& task, const Steward& steward) {
-  const ClusterImage& image = steward.image();
-  Changes changes;
-  for (const auto& [id, topic] : image.topics())
-    for (PartitionKey key{id, 0}; is_uploaded(image, topic) && image.find_partition(key);
-         ++key.partition) {
-      const DamageItem known = damage_item(image, key);
-      const DamageItem all{key, Offset(0), Offset(INT64_MAX)};
-      changes.push_back({all.name(), known == DamageItem{} ? "" : known.encode(), all.encode()});
-    }
-  return steward.commit(task, std::move(changes));
+// I-O3: whatever has deleted the marker may have deleted other objects. In a new edition of the
+// archive, each leader looks for its objects before a backup or a drop relies on them.
+Result<> write_marker_again(Task& task, const Steward& steward, const ArchiveRecord& archive) {
+  const ConfigMap& items = steward.image().archive_items();
+  const auto before = items.find(kEditionItem);
+  TRY(steward.commit(
+      task, Changes(1, {std::string(kEditionItem), before == items.end() ? "" : before->second,
+                        to_hex(as_bytes(steward.runtime().entropy().bytes(8)))})));
+  return write_marker(task, *steward.bucket, archive, steward.soon());
 }
 
 }  // namespace
@@ -42,14 +40,17 @@ Result<> claim_archive(Task& task, Steward& steward) {
   const std::vector<BackupRecord> known = usable_backups(steward.image());
   const auto listed = TRY(steward.list_ids(task, backups_folder(after.name)));
   const Result<> marked = check_marker(task, *steward.bucket, after, steward.soon());
+  if (!marked && (marked.error().code != Errc::kRefused ||
+                  feature_level(steward.image(), kFormatVersion) < kDeliveryFormatLevel))
+    return marked;
   // The newest backup identifies the bucket as well as the marker did.
-  if (!marked && marked.error().code == Errc::kRefused && !known.empty() &&
-      listed.contains(known.back().id)) {
-    TRY(doubt_all_objects(task, steward));
-    TRY(write_marker(task, *steward.bucket, after, steward.soon()));
-  } else {
-    TRY(marked);
-  }
+  if (!marked && (known.empty() || !listed.contains(known.back().id)))
+    return fail(Errc::kRefused,
+                fmt::format("the bucket has neither the object {}/marker nor the newest backup, so "
+                            "it is not this cluster's bucket, or it has lost them. `taffrail tier "
+                            "leave` gives the backups up",
+                            after.name));
+  if (!marked) TRY(write_marker_again(task, steward, after));
   std::vector<BackupRecord> unknown;
   for (const auto& [id, dated] : listed)
     if (!steward.image().archive_items().contains(item_key(id)))

@@ -26,6 +26,13 @@ Term leading_term(BrokerContext& broker) {
   return group != nullptr && group->role() == Role::kLeader ? group->term() : Term{};
 }
 
+std::string edition_of(const ClusterImage& image) {
+  const std::optional<ArchiveRecord> archive = archive_of(image);
+  if (!archive || !archive->is_marked) return {};
+  const auto item = image.archive_items().find(kEditionItem);
+  return archive->name + (item == image.archive_items().end() ? "" : item->second);
+}
+
 Duration backup_interval(const ClusterImage& image) {
   return configured_time(image, kBackupIntervalConfig);
 }
@@ -152,13 +159,9 @@ std::vector<TierFinding> Steward::recorded_damage() const {
   for (const DamageItem& item : damage_items(image()))
     if (!item.is_mended() && image().find_partition(item.key) != nullptr)
       all.push_back({"object damaged", place_of(item.key),
-                     item.end == Offset(INT64_MAX)
-                         ? fmt::format("the bucket had lost its marker, and no leader has read the "
-                                       "objects from offset {} on since",
-                                       item.start.value)
-                         : fmt::format("an object with offsets from {} to {} was damaged or "
-                                       "missing, and no leader has read it since",
-                                       item.start.value, item.end.value - 1),
+                     fmt::format("an object with offsets from {} to {} was damaged or missing, and "
+                                 "no leader has read it since",
+                                 item.start.value, item.end.value - 1),
                      true});
   return all;
 }

@@ -69,6 +69,10 @@ struct Steward {
 
 /// Zero unless this node leads group 0.
 Term leading_term(BrokerContext& broker);
+/// The metadata's item that a claim sets to a random text when it writes a lost marker.
+inline constexpr std::string_view kEditionItem = "edition";
+/// The name of the marked archive, with that text. A check of objects holds for one edition.
+std::string edition_of(const ClusterImage& image);
 Duration backup_interval(const ClusterImage& image);
 Duration backup_retention(const ClusterImage& image);
 /// The oldest comes first.
@@ -138,13 +142,17 @@ Result<> keep_backup(Task& task, Steward& steward, const std::string& id);
 /// Callers of these two take turns, because each relies on the backups that it leaves.
 Result<> expire_old(Task& task, const Steward& steward);
 Result<> expire_one(Task& task, const Steward& steward, const std::string& id);
-/// By the random number and the remainder of an object: the start up to which it has no batch.
-using FirstOffsets = std::map<std::pair<uint64_t, Offset>, Offset>;
+struct ObjectOutline {
+  Offset first = {};  ///< No batch ends at or below it.
+  ByteCount batch_bytes = 0;
+};
+/// By the random number and the remainder of an object.
+using ObjectOutlines = std::map<std::pair<uint64_t, Offset>, ObjectOutline>;
 struct RemovalFigures {
   uint64_t removed_objects = 0;
   std::vector<TierFinding> kept_lines = {};
-  bool may_lack_lines = true;  ///< A partition was silent, or lines may have changed since.
-  FirstOffsets firsts = {};    ///< What the last pass has read of the first objects of each line.
+  bool may_lack_lines = true;    ///< A partition was silent, or lines may have changed since.
+  ObjectOutlines outlines = {};  ///< What the last pass has read of the first objects of each line.
 };
 /// Updates `kept_lines` as remove_expired() does. It only reads, so it needs no permission.
 Result<> find_kept_lines(Task& task, const Steward& steward, RemovalFigures& figures);

@@ -6,6 +6,7 @@
 
 #include "mirror/rounds/round.h"
 #include "runtime/at_once.h"
+#include "tier/cold/damage.h"
 #include "tier/restore/steps.h"
 
 namespace taffrail::tier {
@@ -102,7 +103,10 @@ class Restorer final : public Part {
     for (std::string& line :
          TRY(read_purged(task, *bucket, what.archive, what.backup, runtime().now() + kStepTime)))
       what.purged.push_back(std::move(line));
-    return BackupReader::open(task, shard_, what);
+    auto backup = BackupReader::open(task, shard_, what);
+    if (backup || !means_damage(backup.error())) return backup;
+    return fail(backup.error().code,
+                backup.error().message + "; choose an earlier backup with --id or --at");
   }
 
   Result<TierReply> verify(Task& task, const TierRequest& request, Instant deadline) {
@@ -112,7 +116,11 @@ class Restorer final : public Part {
     const std::optional<Term> term = mirror::rounds::leading_term(broker_);
     if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
     RestoreRecord what{"verification", given.source, given.archive, given.backup, given.topics};
-    const auto backup = TRY(open_anew(task, what));
+    auto opened = open_anew(task, what);
+    if (!opened && request.partitions.empty() && opened.error().code == Errc::kCorrupt)
+      return TierReply{.restores = {what},
+                       .findings = {{"backup damaged", "", opened.error().message, true}}};
+    const auto backup = TRY(std::move(opened));
     if (request.partitions.empty()) return Steps(shard_, *term, what).rehearse(task, *backup);
     return verify_partitions(task, runtime(), *backup, request.partitions, deadline);
   }

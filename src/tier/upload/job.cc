@@ -38,19 +38,24 @@ UploadJob::UploadJob(UploadContext& context, Partition& partition)
       key_(partition.key()),
       term_(partition.epoch()),
       archive_(context.archive),
+      edition_(context.edition),
       began_(runtime_.now()) {}
 
 Result<Partition*> UploadJob::led() const {
   Partition* partition = broker_.find_partition(key_);
   if (partition == nullptr || !partition->is_leader() || partition->epoch() != term_)
     return fail(Errc::kNotLeader, "the partition's leader has changed");
-  if (archive_ != context_.archive) return fail(Errc::kNotLeader, "the archive has changed");
+  if (edition_ != context_.edition) return fail(Errc::kNotLeader, "the archive has changed");
   return partition;
 }
 
 void UploadJob::want(Partition& partition, int64_t number, const TierPartition& cut) {
-  // Only the backup of its own cut keeps a bundle from being removed.
-  if (std::exchange(cut_number_, number) != number || cut_ != cut.end) choose_bundle(partition);
+  if (std::exchange(cut_number_, number) != number || cut_ != cut.end) {
+    // Only the backup of its own cut keeps a bundle from being removed.
+    choose_bundle(partition);
+    // I-O3: damage counts as mended once the table's objects are read, but it may lie in the tail.
+    doubts_tail_ |= damage_item(broker_.controller().image(), key_) != DamageItem{};
+  }
   if (std::exchange(cut_, cut.end) != cut.end) cut_since_ = runtime_.now();
   cut_start_ = cut.start;
   cut_stable_ = cut.last_stable;

@@ -35,6 +35,7 @@ class RefusedTurns {
 struct UploadContext {
   Shard& shard;
   std::string archive = {};  ///< Empty until it has its marker.
+  std::string edition = {};
   int64_t bytes_per_second = INT64_MAX;
   Instant sends_from = {};
   Duration erases_within = {};  ///< The longest life of a generation that compaction has outdated.
@@ -61,7 +62,7 @@ class UploadJob {
  public:
   UploadJob(UploadContext& context, Partition& partition);
 
-  /// Errors: kNotLeader once the leadership has ended, or the cluster has another archive.
+  /// Errors: kNotLeader once the leadership has ended, or that edition of the archive.
   Result<Partition*> led() const;
   /// The backup's cut `number` needs the records from the start to the end of `cut`.
   void want(Partition& partition, int64_t number, const TierPartition& cut);
@@ -195,6 +196,7 @@ class UploadJob {
   const PartitionKey key_;
   const Term term_;
   const std::string archive_;
+  const std::string edition_;
   const Instant began_;
   std::optional<Reach> furthest_;  ///< By the backups from before this leadership.
   bool is_renewed_ = false;        ///< The objects of all local records stem from this leadership.
@@ -211,6 +213,7 @@ class UploadJob {
   int64_t bundled_bytes_ = 0;       ///< Its size.
   ByteCount bundle_cost_ = 0;       ///< What the parts since the last object count for.
   std::optional<Tail> tail_;
+  bool doubts_tail_ = false;
   int64_t moved_revision_ = 0;
   Offset moved_end_;         ///< The uploaded end when the last move began.
   bool is_counted_ = false;  ///< Tiering::waiting_bytes has been measured.

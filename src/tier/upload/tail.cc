@@ -6,7 +6,7 @@ namespace taffrail::tier {
 // I-O3: the footers of the objects below the cut's last stable offset must know every outcome.
 const UploadJob::Tail* UploadJob::usable_tail(const Partition& partition) const {
   const auto table = partition.tiering().applied();
-  const bool is_usable = tail_ && table && tail_->table.line == table->line &&
+  const bool is_usable = tail_ && !doubts_tail_ && table && tail_->table.line == table->line &&
                          tail_->generation == table->generation && tail_->from >= cut_stable_ &&
                          tail_->end() >= first_to_upload(partition);
   return is_usable ? &*tail_ : nullptr;
@@ -38,6 +38,7 @@ bool UploadJob::needs_tail(const Partition& partition) const {
 Result<> UploadJob::upload_tail(Task& task) {
   const Partition* partition = TRY(led());
   if (usable_tail(*partition) == nullptr) {
+    doubts_tail_ = false;
     const TierState own = *partition->tiering().applied();
     tail_ = Tail{own.generation, first_to_upload(*partition),
                  needs_generation(*partition) ? next_generation(*partition) : own};

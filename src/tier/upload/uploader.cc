@@ -69,6 +69,7 @@ void Uploader::on_applied() {
   const ClusterImage& image = broker_.controller().image();
   const std::optional<ArchiveRecord> archive = archive_of(image);
   context_.archive = archive && archive->is_marked ? archive->name : "";
+  context_.edition = backup::edition_of(image);
   const ConfigMap configs = acting_configs(image, broker_.id(), broker_.config().static_configs);
   const auto set = configs.find("remote.log.manager.copy.max.bytes.per.second");
   const int64_t all = set == configs.end() ? INT64_MAX : config_number(set->second);
@@ -164,8 +165,8 @@ Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
   const std::set<TopicId> topics(request.topics.begin(), request.topics.end());
   const bool uploads = request.action == TierRequest::Action::kUpload;
   TierReply reply;
-  // I-O3: this node may not know yet that the cluster has left its archive. Version 0.5 names none.
-  if (uploads && !request.name.empty() && request.name != context_.archive) return reply;
+  // I-O3: this node may not know yet of a new archive or edition. Version 0.5 names none.
+  if (uploads && !request.name.empty() && request.name != context_.edition) return reply;
   for (Partition* partition : broker_.partitions()) {
     const PartitionKey& key = partition->key();
     if (((uploads || !named.empty()) && !named.contains(key)) ||

@@ -123,17 +123,19 @@ TEST_F(RemovedBucket, IsAProblemWhileBackupsAreOn) {
   });
 }
 
-TEST_F(WaysBack, ALostTailIsUploadedAgainWhileItsTransactionIsOpen) {
+TEST_F(WaysBack, ALostTailIsUploadedAgainOnceAVerificationHasFoundIt) {
   on([&](const Bench& b) {
-    b.configure("taffrail.backup.interval.ms", "10000");
     const TopicId id = b.create("t");
     client::TransactionalProducer producer(b.at, {"open", 15_min});
     ASSERT_TRUE(producer.init(b.task, b.in()) && producer.begin());
     ASSERT_TRUE(producer.send(b.task, "t", 0, {"k", "open"}).value().wait(b.task));
     b.write("t", {"1"});
-    b.back_up();
+    const BackupRecord made = b.back_up();
     store.objects.erase(objects_of(id).at(0));
-    b.let_pass(60_s);
+    const RestoreRecord what{.archive = made.archive, .backup = made.id};
+    EXPECT_FALSE(admin::verify_backup(b.task, b.at, what, b.in())->findings.empty());
+    b.let_pass(5_s);
+    EXPECT_TRUE(b.back_up().is_whole);
     b.restore({.topics = "t", .prefix = "old."});
     EXPECT_THAT(b.read("old.t"), ElementsAre("1"));
     producer.close(b.task);

@@ -110,7 +110,7 @@ std::string BucketJudge::stored_path(const std::string& path) const {
 }
 
 std::string BucketJudge::describe(const std::string& path) {
-  const std::shared_ptr<const tier::Footer> footer = objects_.at(path).footer;
+  const auto footer = holds(path) ? objects_.at(path).footer : nullptr;
   if (footer == nullptr) return path;
   const PartitionKey key = key_in_path(path)->partition;
   const Branch& now = history_.log(key);

@@ -122,7 +122,7 @@ class Restorer final : public Part {
                        .findings = {{"backup damaged", "", opened.error().message, true}}};
     const auto backup = TRY(std::move(opened));
     if (request.partitions.empty()) return Steps(shard_, *term, what).rehearse(task, *backup);
-    return verify_partitions(task, runtime(), *backup, request.partitions, deadline);
+    return verify_partitions(task, broker_, *backup, request.partitions, deadline);
   }
 
   Result<TierReply> begin(Task& task, const RestoreRecord& given, bool is_dry_run) {

@@ -103,13 +103,7 @@ class SelfCheck final : public Part {
                      fmt::format("{}: {}. `taffrail backup verify` lists all that is missing",
                                  steward.place_of(key), describe_gap("", 0, *gap).text),
                      true};
-    // The partition's leader then reads those objects, and uploads the records that it still has.
-    const TierPartition& entry = (*opened)->entry(key);
-    if (image().find_partition(key) == nullptr || gap->from >= entry.unbundled_end()) return {};
-    return record_damage(task, broker_,
-                         gap->from < gap->end
-                             ? DamageItem{key, gap->from, gap->end}
-                             : DamageItem{key, entry.newest.end - 1, entry.newest.end});
+    return record_gap(task, broker_, (*opened)->entry(key), *gap);
   }
 
   /// A backup promises nothing about the partitions in which it is partial.

@@ -16,9 +16,12 @@ namespace taffrail::tier::restore {
 std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id);
 
 TierFinding describe_gap(const std::string& topic, int32_t partition, const Gap& gap);
+/// For a backup of this cluster. The partition's leader then reads those objects, and uploads the
+/// records that it still has again.
+Result<> record_gap(Task& task, BrokerContext& broker, const TierPartition& of, const Gap& gap);
 /// Reads each of `places` from its start on, and returns before the deadline. The reply has them
 /// with their new starts, and each gap both as a finding and in the `purged` of its one restore.
-Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupReader& backup,
+Result<TierReply> verify_partitions(Task& task, BrokerContext& broker, const BackupReader& backup,
                                     std::vector<TierPartition> places, Instant deadline);
 
 /// What a backup's __consumer_offsets says about the topics of one restore.

@@ -1,10 +1,11 @@
-// Answers kVerifyBackup. It changes nothing.
+// Answers kVerifyBackup.
 #include <fmt/core.h>
 
 #include <algorithm>
 
 #include "base/internal_topics.h"
 #include "runtime/at_once.h"
+#include "tier/cold/damage.h"
 #include "tier/restore/steps.h"
 
 namespace taffrail::tier::restore {
@@ -27,6 +28,16 @@ TierFinding describe_gap(const std::string& topic, int32_t partition, const Gap&
                       topic == kOffsetsTopic ? ", so some groups get older positions or none" : "",
                       gap.why),
           true};
+}
+
+Result<> record_gap(Task& task, BrokerContext& broker, const TierPartition& of, const Gap& gap) {
+  // The next backup gets another bundle in any case.
+  if (broker.controller().image().find_partition(of.key) == nullptr ||
+      gap.from >= of.unbundled_end())
+    return {};
+  return record_damage(task, broker,
+                       gap.from < gap.end ? DamageItem{of.key, gap.from, gap.end}
+                                          : DamageItem{of.key, of.newest.end - 1, of.newest.end});
 }
 
 Result<TierReply> Steps::rehearse(Task& task, const BackupReader& backup) {
@@ -62,8 +73,11 @@ Result<TierReply> Steps::rehearse(Task& task, const BackupReader& backup) {
   return reply;
 }
 
-Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupReader& backup,
+Result<TierReply> verify_partitions(Task& task, BrokerContext& broker, const BackupReader& backup,
                                     std::vector<TierPartition> places, Instant deadline) {
+  Runtime& runtime = broker.runtime();
+  const bool is_own = archive_of(broker.controller().image()).value_or(ArchiveRecord{}).name ==
+                      backup.manifest().backup.archive;
   std::map<TopicId, std::string> names;
   for (const TierTopic& topic : backup.manifest().topics) names[topic.id] = topic.name;
   TierReply reply{.restores = {{}}};
@@ -83,6 +97,8 @@ Result<TierReply> verify_partitions(Task& task, Runtime& runtime, const BackupRe
       reply.findings.push_back(describe_gap(names[place.key.topic], place.key.partition, gap));
       reply.restores.front().purged.push_back(text_of_gap(place.key, gap));
     }
+    if (is_own && backup.manifest().is_whole_in(backup.entry(place.key)))
+      for (const Gap& gap : gaps) (void)record_gap(reader, broker, backup.entry(place.key), gap);
     return {};
   };
   // A read over a slow link must not keep the reply beyond the deadline.

@@ -213,10 +213,11 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "Batches of runs are smaller. A fault point has them read in pieces."},
     {"mirror.sources_dir mirror.memory_bytes",
      "Runs with two clusters stand in for the files, and draw the memory themselves."},
-    {"tier.url tier.endpoint tier.region tier.path_style tier.credentials_file tier.memory_bytes",
+    {"tier.url tier.endpoint tier.region tier.path_style tier.credentials_file tier.memory_bytes "
+     "tier.encryption",
      "Runs with an object store set these themselves."},
-    {"tier.credentials tier.credentials_url tier.role tier.trusted_file",
-     "tests/conformance/buckets covers the sources of credentials and TLS."},
+    {"tier.credentials tier.credentials_url tier.role tier.trusted_file tier.encryption_key",
+     "tests/conformance/buckets covers the sources of credentials, TLS and keys of KMS."},
     {"node.poll_us", "Only a real event loop polls."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
     {"gateway.bind gateway.hosts gateway.tls gateway.trusted gateway.console "
@@ -293,7 +294,8 @@ constexpr Excuse kUndrawnConfigs[] = {
      "confluent.key.subject.name.strategy confluent.value.subject.name.strategy",
      "They would refuse the records of the general workloads. tests/registry covers them."},
     {"remote.storage.enable local.retention.bytes local.retention.ms remote.log.copy.disable "
-     "remote.log.delete.on.disable taffrail.backup taffrail.retention.paused",
+     "remote.log.delete.on.disable taffrail.backup taffrail.retention.paused "
+     "remote.copy.lag.bytes remote.copy.lag.ms",
      "They need a bucket. The operator and the restores of sim/kafka/tier set them."},
 };
 

@@ -17,7 +17,7 @@ constexpr std::string_view kLocalConfigs =
     "min.insync.replicas flush.ms write.caching taffrail.deliver.cached "
     // Each cluster has its own bucket, or none.
     "local.retention.bytes local.retention.ms remote.log.copy.disable remote.log.delete.on.disable "
-    "remote.storage.enable taffrail.backup "
+    "remote.storage.enable taffrail.backup remote.copy.lag.bytes remote.copy.lag.ms "
     // Kafka's default would empty the trash after a minute.
     "file.delete.delay.ms";
 

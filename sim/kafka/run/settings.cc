@@ -486,7 +486,8 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("tier.open_transaction", has_tiers)
         .means("After the heal, a transaction stays open while a backup is taken."),
     switch_setting("tier.odd_lags", has_tiers)
-        .means("After the heal, a backup pins two lags of compaction that conflict."),
+        .means(
+            "After the heal, a backup pins two lags of compaction that conflict. Uploads lag too."),
     switch_setting("tier.schemas", has_tiers).means("East has a schema."),
     switch_setting("tier.bare_west", has_tiers).means("West has no bucket, so it borrows nothing."),
     switch_setting("tier.quota", has_tiers)

@@ -95,7 +95,10 @@ Configs Procedure::uploading(const std::string& name) const {
   if (!has_backups(sites_.scenario) || !is_of_programs(name)) return {};
   if (name == kTable) return {{"segment.ms", "100"}, {"taffrail.backup", "true"}};
   Configs configs{{"segment.ms", "100"}, {"remote.storage.enable", "true"}};
-  if (set.on("tier.odd_lags")) configs["max.compaction.lag.ms"] = "1";
+  if (set.on("tier.odd_lags"))
+    configs.insert({{"max.compaction.lag.ms", "1"},
+                    {"remote.copy.lag.ms", "300"},
+                    {"remote.copy.lag.bytes", "2000"}});
   if (set.on("tier.local_bytes"))
     configs["local.retention.bytes"] = set.word("tier.local_bytes");
   else

@@ -2,6 +2,8 @@
 // such loss. Method: a simulated store loses objects, and the operator follows the messages.
 #include "api/tiers.h"
 #include "client/producer/transactional_producer.h"
+#include "record/builder.h"
+#include "tier/object/writer.h"
 #include "tier/support/ways_back.h"
 
 namespace taffrail::test {
@@ -139,6 +141,38 @@ TEST_F(WaysBack, ALostTailIsUploadedAgainOnceAVerificationHasFoundIt) {
     b.restore({.topics = "t", .prefix = "old."});
     EXPECT_THAT(b.read("old.t"), ElementsAre("1"));
     producer.close(b.task);
+  });
+}
+
+// The table is lost, and an object of another history ends inside a batch of this one.
+TEST_F(WaysBack, ARestoreSkipsABatchThatOverlapsAnObjectOfAnotherHistory) {
+  on([&](const Bench& b) {
+    const TopicId id = b.create("t");
+    client::Producer producer(b.at, {});
+    for (int batch = 0; batch < 3; ++batch) {
+      for (const char* value : {"a", "b"}) ASSERT_TRUE(producer.send(b.task, "t", 0, {"k", value}));
+      ASSERT_TRUE(producer.flush(b.task));
+      b.back_up();
+    }
+    producer.close(b.task);
+    const Values keys = objects_of(id);
+    const tier::Footer own =
+        tier::parse_object(as_bytes(store.objects.at(keys.at(0)).bytes)).value();
+    for (const size_t lost : {0U, 2U}) store.objects.erase(keys.at(lost));
+    TierState table{.line = own.line, .generation = own.id.generation};
+    tier::ObjectWriter other(Offset(0), 1_KiB, 1_KiB, {});
+    const Slice batch = BatchBuilder({.base_offset = Offset(0), .last_offset_delta = 2}).finish();
+    ASSERT_TRUE(other.add(*BatchView::of(batch)));
+    const Slice bytes = other.finish(table, 1, {});
+    const std::string folder = keys[0].substr(0, keys[0].size() - own.name().size());
+    store.objects[folder + tier::name_of(own.line, table.rows.back().object)].bytes =
+        as_text(bytes);
+    RestoreRecord what{.topics = "t", .prefix = "old."};
+    ASSERT_TRUE(admin::choose_backup(b.task, b.at, what, {}, b.in()));
+    const TierReply verified = admin::verify_backup(b.task, b.at, what, b.in()).value();
+    EXPECT_THAT(verified.findings.back().text,
+                AllOf(HasSubstr("offsets 3 to 5"), HasSubstr("overlaps")));
+    b.restore(verified.restores.at(0));
   });
 }
 

@@ -83,7 +83,7 @@ Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
   const TierRow lost = judge_.row_at(path);
   const bool is_own = path.contains(tier::folder_of("", key));
   std::set<Offset> missing;
-  bool lacks_table = false;
+  bool mixes_histories = false;
   TRY(insist("verify a backup", [&]() -> Result<> {
     const TierReply verified =
         TRY(admin::verify_backup(c_.task, c_.at(at_), what, c_.in(timeout())));
@@ -95,12 +95,14 @@ Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
         (void)std::sscanf(one.text.c_str(), "offsets %" SCNd64 " to %" SCNd64, &first, &last);
       for (Offset at(first); at.value <= last; ++at) missing.insert(at);
     }
+    mixes_histories =
+        std::ranges::count(verified.findings, "table missing", &TierFinding::name) > 0 &&
+        history_.branches(key).size() > 1;
     // Bytes may be garbled on their way, too.
-    for (const Offset at : missing)
+    for (const Offset at : mixes_histories ? std::set<Offset>() : missing)
       TRY(require(is_own && at >= std::min(lost.base, entry.last_stable) &&
                       (at < lost.end || lost.end > entry.last_stable),
                   fmt::format("it misses offset {} needlessly", at.value)));
-    lacks_table = std::ranges::count(verified.findings, "table missing", &TierFinding::name) > 0;
     what.purged = verified.restores.front().purged;
     return {};
   }));
@@ -108,7 +110,7 @@ Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
   if (!missing.empty()) ++history_.reached["restores without lost records"];
   const Topic* copy = history_.find(at_, what.prefix + what.topics);
   if (copy == nullptr) return {};
-  if (lacks_table && history_.branches(key).size() > 1)
+  if (mixes_histories)
     judge_.check_once_written({copy->id, 0});
   else
     judge_.check_restored({copy->id, 0}, missing);

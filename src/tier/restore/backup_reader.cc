@@ -124,6 +124,11 @@ class BackupReader::Finder {
   Result<Offset> read(const Found& object, Offset from, Offset end, size_t most,
                       const Visit& visit) const;
 
+  /// A part begins with a whole batch, so no other object is read beyond its base.
+  Offset end_of(const Found& object) const {
+    return object.bytes.empty() ? of_.unbundled_end() : of_.end;
+  }
+
   std::optional<Error> table_loss;
 
  private:
@@ -277,6 +282,7 @@ FooterSource BackupReader::footers(Task& task, const TierPartition& of) const {
 Result<Offset> BackupReader::Finder::read(const Found& object, Offset from, Offset end, size_t most,
                                           const Visit& visit) const {
   const Footer& footer = *object.footer;
+  end = std::min(end, end_of(object));
   const std::string key = folder_of(backup_.archive_, of_.key) + footer.name();
   std::vector<Block> blocks;
   for (const Block& block : footer.blocks)
@@ -332,23 +338,33 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
 
 Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at,
                               const std::function<bool()>& goes_on, std::vector<Gap>& found) const {
-  const Visit ignore = [](const Slice&) { return Result<>(); };
   Finder finder(task, *this, of, /*may_search=*/true);
+  Offset torn_end;
+  // Objects that are found by their names may stem from two histories, whose batches overlap.
+  const Visit check = [&](const Slice& batches) -> Result<> {
+    const BatchView first = *BatchView::of(batches);
+    if (!finder.table_loss || at == of.start || first.base_offset() >= at) return {};
+    torn_end = first.next_offset();
+    return fail(Errc::kCorrupt, "a batch overlaps the last one of the object before it");
+  };
   at = std::max(at, of.start);
   for (bool has_table = true; at < of.end && goes_on();) {
     Finder::Found object = TRY(finder.find(at));
     if (finder.table_loss && std::exchange(has_table, false))
       found.insert(found.begin(), {of.start, of.start, finder.table_loss->message});
     if (const auto footer = object.footer) {
-      Result<Offset> next = finder.read(object, at, of.end, kReadBlocksMax, ignore);
+      Result<Offset> next = finder.read(object, at, of.end, kReadBlocksMax, check);
       for (int reads = 0; reads < kReadsOfDamage && !next && means_damage(next.error()); ++reads)
-        next = finder.read(object, at, of.end, 1, ignore);
+        next = finder.read(object, at, of.end, 1, check);
       if (next || !means_damage(next.error())) {
         at = TRY(next);
         continue;
       }
       const auto block = std::ranges::upper_bound(footer->blocks, at, {}, &Block::end);
-      object = {nullptr, block == footer->blocks.end() ? of.end : block->end, next.error()};
+      const Offset end = torn_end > at                   ? torn_end
+                         : block == footer->blocks.end() ? of.end
+                                                         : block->end;
+      object = {nullptr, std::min(end, finder.end_of(object)), next.error()};
     }
     Gap gap{at, std::min(object.next, of.end), object.why.message};
     // No footer tells which transactions were open at the cut, so those from there on need all

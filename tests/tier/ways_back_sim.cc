@@ -2,6 +2,7 @@
 // others, and that way takes seconds with a distant store. Method: a simulated cluster is given
 // each such situation, and time is the simulator's.
 #include "admin/retention_preview.h"
+#include "client/admin/group_admin.h"
 #include "client/consumer/group_offsets.h"
 #include "client/producer/transactional_producer.h"
 #include "partition/tier/tiering.h"

@@ -280,10 +280,17 @@ Result<> BackingUp::leave() {
                   {{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}));
       }
     }
-    for (const PartitionKey& key : history_.partitions(at_))
-      TRY(require(!history_.topics[key.topic].is_tiered &&
+    // A drop that was proposed while the topic was tiered may still commit.
+    SimCluster& cluster = sites_.cluster(at_);
+    for (const PartitionKey& key : history_.partitions(at_)) {
+      const auto leader = cluster.leader_of(key);
+      const Partition* replica = leader ? cluster.node(*leader)->find_partition(key) : nullptr;
+      TRY(require(replica != nullptr && !history_.topics[key.topic].is_tiered &&
+                      !replica->config().is_tiered &&
+                      replica->applied().index == replica->log().last_index() &&
                       history_.log(key).table.local_start <= history_.log(key).start,
-                  history_.topics[key.topic].name + " still has records in the bucket only"));
+                  history_.topics[key.topic].name + " may have records in the bucket only"));
+    }
     return {};
   };
   TRY(insist("end all tiering", end_tiering));

@@ -361,7 +361,7 @@ TEST(Encryption, IsAskedForInEachUploadAndMustBeConfirmed) {
     site.run([&](Task& task, client::Cluster& at) {
       const Bench b{task, at};
       found = admin::ask_tiers(task, at, {TierRequest::Action::kCheck}, b.in())->findings.at(0);
-      if (!found.is_problem) EXPECT_TRUE(b.back_up().is_whole);
+      EXPECT_TRUE(found.is_problem || b.back_up().is_whole);
     });
     return found.is_problem ? found.text : "";
   };

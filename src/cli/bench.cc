@@ -28,8 +28,10 @@ Result<std::string> obtain_benchmarks(Task& task, Host& host) {
   const std::string self = host.executable();
   const std::string folder = self.substr(0, self.rfind('/') + 1);
   const std::string beside = folder + "taffrail-bench";
-  for (const std::string& path : {beside, folder + "../libexec/taffrail/taffrail-bench"})
-    if (TRY(host.path_exists(task, path))) return path;
+  constexpr const char* kInstalled = "libexec/taffrail/taffrail-bench";
+  if (TRY(has_companion(task, host, folder, "taffrail-bench"))) return beside;
+  if (TRY(has_companion(task, host, folder + "../", kInstalled)))
+    return folder + "../" + kInstalled;
   const auto dev = TRY(dev_script(task, host));
   if (!dev)
     return fail(Errc::kNotFound,

@@ -6,13 +6,22 @@
 
 namespace taffrail::cli {
 
+Result<bool> has_companion(Task& task, Host& host, const std::string& folder,
+                           const std::string& path) {
+  if (!TRY(host.path_exists(task, folder + path))) return false;
+  if (const std::string top = folder + path.substr(0, path.find('/')); host.is_planted(task, top))
+    return fail(Errc::kRefused, fmt::format("{} is not run, because another user has put {} there",
+                                            folder + path, top));
+  return true;
+}
+
 Result<std::optional<std::string>> dev_script(Task& task, Host& host) {
-  constexpr std::string_view kPlace = "build/release/taffrail";
+  constexpr std::string_view kPlace = "/build/release/taffrail";
   const std::string self = host.executable();
   if (!self.ends_with(kPlace)) return std::nullopt;
-  std::string dev = self.substr(0, self.size() - kPlace.size()) + "dev";
-  if (!TRY(host.path_exists(task, dev))) return std::nullopt;
-  return dev;
+  const std::string tree = self.substr(0, self.size() - kPlace.size() + 1);
+  if (!TRY(has_companion(task, host, tree, "dev"))) return std::nullopt;
+  return tree + "dev";
 }
 
 Result<> build_missing(Task& task, Host& host, const std::string& dev, std::string_view part,

@@ -11,6 +11,11 @@
 
 namespace taffrail::cli {
 
+/// Whether the program `path` exists in `folder`, which ends with a slash. Errors: kRefused if that
+/// is a folder such as /tmp, and another user has put the program there.
+Result<bool> has_companion(Task& task, Host& host, const std::string& folder,
+                           const std::string& path);
+
 /// The path of the script `dev`, if this program is build/release/taffrail of a source tree.
 Result<std::optional<std::string>> dev_script(Task& task, Host& host);
 

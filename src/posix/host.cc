@@ -364,6 +364,18 @@ Result<bool> PosixHost::path_exists(Task& task, const std::string& path) {
   return found;
 }
 
+bool PosixHost::is_planted(Task& task, const std::string& path) {
+  return runtime_.blocking_calls().call(task, [&] {
+    struct stat folder = {};
+    struct stat file = {};
+    struct stat self = {};
+    return static_cast<int>(::stat(path.substr(0, path.rfind('/') + 1).c_str(), &folder) == 0 &&
+                            (folder.st_mode & S_IWOTH) != 0 && ::lstat(path.c_str(), &file) == 0 &&
+                            ::stat("/proc/self/exe", &self) == 0 && file.st_uid != 0 &&
+                            file.st_uid != ::geteuid() && file.st_uid != self.st_uid);
+  }) != 0;
+}
+
 Result<std::string> PosixHost::read_whole_file(Task& task, const std::string& path,
                                                ByteCount limit) {
   std::string text;

@@ -150,6 +150,9 @@ class Host {
   /// kInvalid.
   virtual Result<> remove_tree(Task& task, const std::string& path) = 0;
   virtual Result<bool> path_exists(Task& task, const std::string& path) = 0;
+  /// Whether `path` lies in a directory that everyone can write to, and belongs neither to root,
+  /// nor to this process's user, nor to the owner of this program.
+  virtual bool is_planted(Task& task, const std::string& path) = 0;
   /// The names in a directory, sorted. Errors: kNotFound, also if `path` is a file; kIo.
   virtual Result<std::vector<std::string>> list_directory(Task& task, const std::string& path) = 0;
   /// Errors: kNotFound, kIo, kTooLarge past `limit`.

@@ -89,7 +89,7 @@ Result<std::optional<SimFailure>> run_sim_process(
   options.arguments.insert(options.arguments.begin(), session.host.executable());
   options.arguments.insert(options.arguments.end(), arguments.begin(), arguments.end());
   options.arguments.push_back("--each");
-  options.output_to_us = options.ends_with_us = true;
+  options.output_to_us = options.ends_with_us = options.is_this_program = true;
   const std::unique_ptr<Process> process = TRY(session.host.start(task, options));
   Lines lines(*process);
   LastWords words;

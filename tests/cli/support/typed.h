@@ -60,6 +60,7 @@ class TestHost final : public Host {
   Result<std::string> make_temporary_directory(Task& task, const std::string& prefix) override;
   Result<> remove_tree(Task& task, const std::string& path) override;
   Result<bool> path_exists(Task& task, const std::string& path) override;
+  bool is_planted(Task&, const std::string&) override { return false; }
   Result<std::string> read_whole_file(Task& task, const std::string& path,
                                       ByteCount limit) override;
   Result<> write_file_atomically(Task& task, const std::string& path,

@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -26,6 +27,8 @@
 #include <set>
 #include <sstream>
 #include <utility>
+
+#include "posix/cpu_quota.h"
 
 namespace taffrail::bench {
 namespace fs = std::filesystem;
@@ -169,7 +172,15 @@ void drop_from_page_cache(const std::string& path) {
   ::close(fd);
 }
 
-Hoard::Hoard(double bytes) : size_(static_cast<size_t>(bytes)) {
+Hoard::Hoard(double bytes) {
+  const auto quota = posix::memory_quota("/proc/self/cgroup", "/sys/fs/cgroup");
+  const double most = std::min(value_in("/proc/meminfo", "MemAvailable:") * 1024,
+                               static_cast<double>(quota.value_or(UINT64_MAX))) /
+                      2;
+  if (bytes > most)
+    fmt::print(stderr, "taffrail-bench: memory is short, so only {:.0f} of {:.0f} MB are warmed\n",
+               most / 1e6, bytes / 1e6);
+  size_ = static_cast<size_t>(std::min(bytes, most));
   void* at = ::mmap(nullptr, size_, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (at == MAP_FAILED) die("no memory to warm");
   ::madvise(at, size_, MADV_NOHUGEPAGE);
@@ -206,6 +217,13 @@ Child::Child(std::vector<std::string> arguments, const std::string& log, bool pi
   std::vector<char*> words;
   for (std::string& a : arguments) words.push_back(a.data());
   words.push_back(nullptr);
+  // A variable that is meant for the machine's own node must not configure a broker.
+  std::vector<char*> variables;
+  for (char** each = environ; *each != nullptr; ++each)
+    if (const std::string_view text = *each;
+        !text.starts_with("TAFFRAIL_") && !text.starts_with("KAFKA_"))
+      variables.push_back(*each);
+  variables.push_back(nullptr);
   const pid_t parent = ::getpid();
   pid_ = ::fork();
   if (pid_ < 0) die(fmt::format("fork: {}", std::strerror(errno)));
@@ -220,7 +238,7 @@ Child::Child(std::vector<std::string> arguments, const std::string& log, bool pi
   ::dup2(in, 0);
   ::dup2(out, 1);
   ::dup2(out, 2);
-  ::execvp(words[0], words.data());
+  ::execvpe(words[0], words.data(), variables.data());
   ::_exit(127);
 }
 
@@ -317,6 +335,7 @@ std::string make_scratch(const std::string& under) {
   std::atexit(drop_scratch);
   ::signal(SIGINT, on_interrupt);
   ::signal(SIGTERM, on_interrupt);
+  ::prctl(PR_SET_PDEATHSIG, SIGTERM);  // `taffrail bench` may be killed.
   if (::signal(SIGHUP, SIG_IGN) != SIG_IGN) ::signal(SIGHUP, on_interrupt);
   ::signal(SIGPIPE, SIG_IGN);
   return path;

@@ -50,6 +50,10 @@ ReadLimit limit_of(const FetchRequest& request) {
                                                                  : ReadLimit::kHeld;
 }
 
+bool is_unknown_to_fetch(ErrorCode code) {
+  return code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kUnknownTopicId;
+}
+
 size_t partitions_in(const FetchRequest& request) {
   size_t count = 0;
   for (const auto& topic : request.topics) count += topic.partitions.size();
@@ -140,6 +144,7 @@ FetchSessions::Verdict FetchSessions::settle(const Turn& turn, Stamp named,
   Session& session = *current;
   bool answers = answer.throttle_time_ms > 0;
   bool is_idle = true;
+  size_t unknown = 0;
   for (const auto& topic : answer.responses)
     for (const auto& partition : topic.partitions) {
       const auto place =
@@ -148,9 +153,11 @@ FetchSessions::Verdict FetchSessions::settle(const Turn& turn, Stamp named,
       const Member& member = *place->second;
       // A follower may get the offset while the fetch waits.
       const bool may_come = partition.error_code == ErrorCode::kOffsetNotAvailable;
-      if (partition.records.size_bytes() > 0 ||
-          (!may_come && (partition.error_code != ErrorCode::kNone ||
-                         partition.preferred_read_replica != kNoBroker)))
+      if (is_unknown_to_fetch(partition.error_code) && member.sent_high == Offset(-1))
+        answers |= ++unknown == session.members.size();
+      else if (partition.records.size_bytes() > 0 ||
+               (!may_come && (partition.error_code != ErrorCode::kNone ||
+                              partition.preferred_read_replica != kNoBroker)))
         answers = true;
       else if (may_come ||
                !is_at_end(member.asked.fetch_offset, partition.high_watermark,

@@ -156,5 +156,8 @@ inline bool is_at_end(Offset from, Offset high_watermark, Offset last_stable, bo
 
 /// The number of partitions that a fetch names, over all topics.
 size_t partitions_in(const protocol::FetchRequest& request);
+/// As in Kafka, a partition with such an error ends a fetch only if it goes during the wait, or if
+/// the fetch has no other. Java's consumer repeats its fetch without a pause.
+bool is_unknown_to_fetch(protocol::ErrorCode code);
 
 }  // namespace taffrail

@@ -140,6 +140,7 @@ class Fetch {
   std::weak_ptr<SessionWatch> session_watch_;
   Readable readable_;
   std::optional<Instant> doubted_at_;  ///< When the first offset beyond a log's end was met.
+  std::optional<size_t> unknown_;      ///< The unknown partitions, as the fetch began.
   bool only_loads_ = false;
   bool has_failed_load_ = false;
   bool at_least_one_ = true;
@@ -251,6 +252,7 @@ bool Fetch::watch(Pace& pace) {
     for (const auto& partition : topic.partitions) {
       pace.step();
       const Found found = find(topic, partition);
+      if (is_unknown_to_fetch(found.error)) continue;
       if (found.replica == nullptr) return false;
       if (watched_.insert(found.key).second) found.replica->watch(watch_);
     }
@@ -270,10 +272,15 @@ bool Fetch::is_enough(Pace& pace) {
   bool loads = false;
   ByteCount bytes = 0;
   Readable sum;
+  size_t unknown = 0;
   for (const auto& topic : message_.topics)
     for (const auto& partition : topic.partitions) {
       pace.step();
       const Found found = find(topic, partition);
+      if (is_unknown_to_fetch(found.error)) {
+        ++unknown;
+        continue;
+      }
       if (found.error != ErrorCode::kNone || found.nearer != kNoBroker) {
         has_news = true;
         continue;
@@ -293,6 +300,8 @@ bool Fetch::is_enough(Pace& pace) {
       const ReadView view = found.replica->view();
       has_news = from < view.log_start || (from > view.log_end && !found.follows);
     }
+  if (!unknown_) unknown_ = unknown;
+  has_news |= unknown != *unknown_;
   // The first batch comes whatever its size is.
   sum.most =
       std::max(kBatchUsually, std::min({sum.most, kFetchAnswerMax,
@@ -571,6 +580,17 @@ void share_bytes(FetchRequest& piece, size_t pieces) {
 }
 
 Outcome<FetchResponse> fetch_all(const Request& request, FetchRequest&& message) {
+  const auto is_known = [&](const FetchRequest::Topic& topic) {
+    const TopicRecord* record =
+        resolve_topic(request.broker, topic.topic, topic.topic_id, request.version >= 13);
+    return std::ranges::any_of(topic.partitions, [&](const FetchRequest::Partition& one) {
+      return has_partition(record, one.partition);
+    });
+  };
+  // A request may name any number of topics, and this search does not give way.
+  if (!message.topics.empty() && message.topics.size() <= Pace::kStepsPerTurn &&
+      std::ranges::none_of(message.topics, is_known))
+    message.max_wait_ms = 0;
   return in_pieces(request, std::move(message), &fetch_records,
                    {.fit = share_bytes, .first_is_enough = true});
 }

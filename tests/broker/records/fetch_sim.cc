@@ -171,6 +171,27 @@ TEST(Fetch, TopicsPartitionsAndEpochsThatAreNotThere) {
       (leader + 1) % 3);
 }
 
+TEST(Fetch, AnUnknownTopicEndsTheWaitOnlyIfThereIsNoOther) {
+  BrokerWorld w(13);
+  w.create_topic("t");
+  w.run([&](Wire& wire) {
+    for (const bool has_other : {false, true}) {
+      FetchRequest request = fetch_request("gone", 0, 0);
+      if (has_other) request.topics.push_back(fetch_request("t", 0, 0).topics[0]);
+      request.max_wait_ms = 400;
+      for (request.session_epoch = 0; request.session_epoch < 3; ++request.session_epoch) {
+        const Instant asked = wire.runtime().now();
+        const FetchResponse answer = wire.ask(request, 12);
+        EXPECT_EQ(answer.responses.at(0).partitions.at(0).error_code,
+                  ErrorCode::kUnknownTopicOrPartition);
+        EXPECT_EQ(wire.runtime().now() - asked > 300_ms, has_other) << request.session_epoch;
+        request.session_id = answer.session_id;
+        request.topics.clear();
+      }
+    }
+  });
+}
+
 TEST(Fetch, ReadCommittedGetsAListOfAbortedTransactionsThatIsEmpty) {
   BrokerWorld w(6);
   w.create_topic("t");

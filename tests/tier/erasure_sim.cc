@@ -93,6 +93,28 @@ TEST_F(BucketErasure, ABorrowerDoesNotTakeARemainderForItsHistory) {
   });
 }
 
+TEST_F(BucketErasure, GoesOnPastAnObjectThatTheStoreDoesNotRelease) {
+  on([&](const Bench& b) {
+    b.create("t");
+    for (const char* text : {"held", "whole"}) {
+      b.write("t", {text + large() + large()});
+      b.write("t", Values(5, large() + large()));
+      b.back_up();
+    }
+    b.write("t", {"secret", "public"});
+    b.back_up();
+    store.held = holders_of("held").at(0);
+    trim(b, 13);
+    b.let_pass(kRetention * 2);
+    EXPECT_THAT(holders_of("whole"), IsEmpty());
+    EXPECT_THAT(holders_of("secret"), IsEmpty());
+    EXPECT_THAT(b.problems(), testing::Contains(testing::HasSubstr("AccessDenied")));
+    store.held.clear();
+    b.let_pass(kRetention);
+    EXPECT_THAT(holders_of("held"), IsEmpty());
+  });
+}
+
 TEST_F(BucketErasure, SparesWhatAKeptBackupHas) {
   on([&](const Bench& b) {
     b.create("t");

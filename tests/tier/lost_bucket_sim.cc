@@ -95,6 +95,39 @@ TEST_F(LostBucket, AClaimWritesALostMarkerAndEachPartitionLooksForItsObjects) {
   });
 }
 
+struct MovedBucket : WaysBack {
+  explicit MovedBucket(const std::shared_ptr<bool>& flag = std::make_shared<bool>())
+      : WaysBack({.brokers = 1,
+                  .config = {},
+                  .adjust =
+                      [flag](uint32_t, NodeConfig& config) {
+                        if (*flag) config.tier.url = "s3://copy";
+                      }}),
+        is_moved(flag) {}
+  std::shared_ptr<bool> is_moved;  ///< From the next start on.
+};
+
+TEST_F(MovedBucket, IsNotClaimedWithoutItsMarker) {
+  std::string marker;
+  on([&](const Bench& b) {
+    b.create("t");
+    marker = "/" + b.back_up().archive + "/marker";
+  });
+  *is_moved = true;
+  world.restart(cluster.broker(0));
+  for (const auto& [key, object] : std::map(store.objects))
+    store.objects["copy" + key.substr(key.find('/'))] = object;
+  auto left_behind = store.objects.extract("copy" + marker);
+  world.run_for(10_s);
+  on([&](const Bench& b) {
+    const auto claimed = admin::ask_tiers(b.task, b.at, {TierRequest::Action::kClaim}, b.in());
+    ASSERT_FALSE(claimed);
+    EXPECT_THAT(claimed.error().text(), HasSubstr("not a complete copy"));
+    store.objects.insert(std::move(left_behind));
+    EXPECT_TRUE(admin::ask_tiers(b.task, b.at, {TierRequest::Action::kClaim}, b.in()));
+  });
+}
+
 struct RemovedBucket : WaysBack {
   explicit RemovedBucket(const std::shared_ptr<bool>& flag = std::make_shared<bool>())
       : WaysBack({.brokers = 1,
@@ -176,15 +209,19 @@ TEST_F(WaysBack, ARestoreSkipsABatchThatOverlapsAnObjectOfAnotherHistory) {
   });
 }
 
-TEST_F(WaysBack, AVerificationReportsADamagedManifestAndTheWayOn) {
+TEST_F(WaysBack, AVerificationReportsADamagedOrMissingManifestAndTheWayOn) {
   on([&](const Bench& b) {
     b.create("t");
     const BackupRecord made = b.back_up();
-    store.objects.at("prod/" + made.archive + "/backups/" + made.id).bytes.back() ^= 1;
+    const std::string key = "prod/" + made.archive + "/backups/" + made.id;
+    store.objects.at(key).bytes.back() ^= 1;
     const RestoreRecord what{.archive = made.archive, .backup = made.id};
-    const TierFinding found = admin::verify_backup(b.task, b.at, what, b.in())->findings.at(0);
-    EXPECT_TRUE(found.is_problem);
-    EXPECT_THAT(found.text, HasSubstr("--id"));
+    for (int round = 0; round < 2; ++round, store.objects.erase(key)) {
+      const auto verified = admin::verify_backup(b.task, b.at, what, b.in());
+      ASSERT_TRUE(verified);
+      EXPECT_TRUE(verified->findings.at(0).is_problem);
+      EXPECT_THAT(verified->findings.at(0).text, HasSubstr("--id"));
+    }
   });
 }
 

@@ -96,6 +96,15 @@ TEST_F(S3Client, OutlastsEachTroubleAndAWrongClock) {
   }
 }
 
+TEST_F(S3Client, RepeatsAPutOnAStoreThatWritesNoNameTwice) {
+  store.refuses_overwrites = true;
+  run([&](Task& task, s3::Client& bucket) {
+    ASSERT_TRUE(bucket.put(task, "k", Slice("x"), soon()));
+    EXPECT_TRUE(bucket.put(task, "k", Slice("x"), soon()));
+    EXPECT_EQ(code_of(bucket.put(task, "k", Slice("y"), soon())), Errc::kRefused);
+  });
+}
+
 TEST_F(S3Client, UploadsOnlyUnderAnEnforcedChecksum) {
   run([&](Task& task, s3::Client& bucket) {
     store.checks = Store::Checks::kNothing;

@@ -191,8 +191,10 @@ struct ObjectStore::State {
 
   http::Response change(const std::string& key, const http::Request& request, std::string body) {
     const bool is_put = request.method == "PUT";
-    if (is_put && ((store.refuses_puts && key.contains(*store.refuses_puts)) ||
-                   (store.refuses_overwrites && store.objects.contains(key))))
+    const bool is_refused = is_put && store.refuses_puts && key.contains(*store.refuses_puts);
+    if (is_refused) ++store.refused_puts;
+    if (is_refused ||
+        (is_put ? store.refuses_overwrites && store.objects.contains(key) : key == store.held))
       return store_error(403, "AccessDenied");
     const bool encrypts = is_put && !store.encryption.empty();
     if (encrypts && request.header(kEncryption) != store.encryption)
@@ -227,6 +229,7 @@ struct ObjectStore::State {
   Result<> send_over_link(Task& task, Runtime& runtime, std::string_view bytes,
                           http::BodyWriter& out) {
     for (size_t size = 0; !bytes.empty(); bytes.remove_prefix(size)) {
+      if (store.download_bytes_per_second == 0) return out.write(task, bytes);
       size = std::min<size_t>(bytes.size(), 8_KiB);
       link_busy_until = std::max(link_busy_until, world.now()) +
                         1_s * static_cast<int64_t>(size) / store.download_bytes_per_second;
@@ -257,13 +260,19 @@ struct ObjectStore::State {
       return store_error(kind >= 5 && !is_read ? 200 : 500, "InternalError");
     }
     const std::string key = without_percents(request.path.substr(1));
+    if (is_read && store.on_foreign_get && request.authorization.contains("=reader/"))
+      store.on_foreign_get(key, request.header("range").value_or(""));
     http::Response response = is_read ? get(key, request.header("range").value_or(""))
                               : request.method == "GET" ? list(key, request)
                                                         : change(key, request, *std::move(body));
     if (is_read && store.download_bytes_per_second > 0) {
       response.stream = [this, &runtime, all = std::exchange(response.body, {})](
                             Task& t, http::BodyWriter& out) {
-        return send_over_link(t, runtime, all, out);
+        const Instant began = world.now();
+        const Result<> sent = send_over_link(t, runtime, all, out);
+        if (const Duration time = world.now() - began; !sent)
+          store.shortest_abandoned = std::min(store.shortest_abandoned.value_or(time), time);
+        return sent;
       };
       return response;
     }

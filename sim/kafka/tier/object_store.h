@@ -43,9 +43,15 @@ class ObjectStore {
   bool hides_absence = false;  ///< A missing object gets status 403, as for keys that may not list.
   bool refuses_overwrites = false;          ///< As under a retention lock.
   std::optional<std::string> refuses_puts;  ///< It applies to the keys that contain this text.
+  std::string held;                         ///< This object, if any, cannot be deleted.
   std::string encryption;  ///< Each PUT has to ask for it. If it is empty, the header is ignored.
   uint64_t requests = 0;
   uint64_t received_bytes = 0;
+  uint64_t refused_puts = 0;  ///< By `refuses_puts`.
+  /// The least time after which a client has left a download on the limited link.
+  std::optional<Duration> shortest_abandoned;
+  /// Called for each read of a source's object.
+  std::function<void(const std::string& key, std::string_view range)> on_foreign_get;
   /// Called before the change takes effect.
   std::function<void(const std::string& key, const std::string& bytes)> on_put;
   std::function<void(const std::string& key)> on_delete;

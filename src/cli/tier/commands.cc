@@ -252,16 +252,10 @@ Result<TierReply> run_verification(Task& task, Session& session, client::Cluster
 /// The topic's gaps, each as "PARTITION:FIRST-LAST".
 std::string missing_in(const RestoreRecord& restore, const TopicId& topic) {
   std::string all;
-  for (const std::string& gap : restore.purged) {
-    const auto parts = split_at(gap, "/");
-    if (parts.size() != 4 || parts[1] != topic.text()) continue;
-    const auto ends = split_at(parts[3], "-");
-    if (ends.front() == ends.back()) continue;
-    append_item(all,
-                fmt::format("{}:{}-{}", parts[2], ends.front(),
-                            parse_number<int64_t>(ends.back()).value_or(0) - 1),
-                ",");
-  }
+  for (const SkippedRange& one : skipped_ranges(restore))
+    if (one.topic == topic.text() && one.from < one.end)
+      append_item(all, fmt::format("{}:{}-{}", one.partition, one.from.value, one.end.value - 1),
+                  ",");
   return all;
 }
 

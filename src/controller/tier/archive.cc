@@ -1,8 +1,11 @@
 #include "controller/tier/archive.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <span>
 
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "controller/command_table.h"
 #include "controller/configs/features.h"
@@ -100,6 +103,29 @@ template std::string encode_tier(const TierRequest&);
 template Result<TierRequest> decode_tier<TierRequest>(ByteView);
 template std::string encode_tier(const TierReply&);
 template Result<TierReply> decode_tier<TierReply>(ByteView);
+
+std::string text_of_gap(const PartitionKey& key, Offset from, Offset end) {
+  return fmt::format("/{}/{}/{}-{}", key.topic.text(), key.partition, from.value, end.value);
+}
+
+std::vector<SkippedRange> skipped_ranges(const RestoreRecord& restore) {
+  const auto offset_in = [](std::string_view text) {
+    return Offset(parse_number<int64_t>(text).value_or(0));
+  };
+  std::vector<SkippedRange> all;
+  for (const std::string& text : restore.purged) {
+    const auto parts = split_at(text, "/");
+    if (!names_gap(text) || parts.size() != 4) continue;
+    const auto ends = split_at(parts[3], "-");
+    all.push_back({std::string(parts[1]), parse_number<int32_t>(parts[2]).value_or(-1),
+                   offset_in(ends.front()), offset_in(ends.back())});
+  }
+  return all;
+}
+
+std::string archive_name(const ClusterImage& image) {
+  return archive_of(image).value_or(ArchiveRecord{}).name;
+}
 
 std::optional<ArchiveRecord> archive_of(const ClusterImage& image) {
   const auto found = image.archive_items().find("archive");

@@ -63,10 +63,22 @@ struct RestoreRecord {
   bool has_ended() const { return is_promoted || !failure.empty(); }
 };
 
+/// Offsets that a restore leaves out. An empty range says that the partition's table is lost.
+struct SkippedRange {
+  std::string topic;  ///< The text of the id that it had.
+  int32_t partition = 0;
+  Offset from;
+  Offset end;
+};
+/// "/TOPIC_ID/PARTITION/FROM-END", as it stands in RestoreRecord::purged.
+std::string text_of_gap(const PartitionKey& key, Offset from, Offset end);
+std::vector<SkippedRange> skipped_ranges(const RestoreRecord& restore);
 /// For an element of RestoreRecord::purged.
 inline bool names_gap(const std::string& text) { return text.starts_with('/'); }
 
 std::optional<ArchiveRecord> archive_of(const ClusterImage& image);
+/// Empty if the cluster has no archive.
+std::string archive_name(const ClusterImage& image);
 /// Why the cluster cannot leave its archive; nothing if it can.
 std::optional<std::string> why_archive_is_needed(const ClusterImage& image);
 inline constexpr std::string_view kRestoreItemPrefix = "restore/";

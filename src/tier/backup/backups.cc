@@ -23,7 +23,7 @@ class Backups final : public Part {
     if (runtime_.shard() != ShardId(0) || scope_.cancelled()) return;
     if (scope_.empty()) runtime_.spawn(scope_, "tier/backups", [this](Task& task) { run(task); });
     // The schedule begins anew once the cluster has left its archive.
-    const std::string archive = archive_of(image()).value_or(ArchiveRecord{}).name;
+    const std::string archive = archive_name(image());
     if (const std::string last = std::exchange(archive_, archive); !last.empty() && last != archive)
       reign_.term = {};
     has_news_ = true;
@@ -207,7 +207,7 @@ class Backups final : public Part {
     const Duration period =
         std::min(shard_.broker().config().tier.removal_interval, backup_retention(image()) / 4);
     if (!leads() || !is_marked() ||
-        !is_due(reign_.removed, period, reign_.removal_error.has_value()))
+        !is_due(reign_.removed, period, reign_.removal_error && !removal_.is_complete))
       return;
     reign_.removed = runtime_.now();
     record(task, "cannot remove expired backups", remove(task), reign_.removal_error);
@@ -215,6 +215,7 @@ class Backups final : public Part {
 
   Result<> remove(Task& task) {
     Steward steward{shard_, reign_.term};
+    removal_.is_complete = false;
     TRY(steward.open(task));
     {
       const Mutex::Lock turn = TRY(decisions_.turn.lock(task));

@@ -51,11 +51,9 @@ std::vector<Offset> Eraser::ask_starts(Task& task, std::span<const Found> object
   for (const Found& one : objects) topics.insert(one.key.partition.topic);
   const Reports present = steward_.ask_confirmed(task, topics);
   std::vector<Offset> starts;
-  for (const Found& one : objects) {
-    const auto report = present.find(one.key.partition);
-    starts.push_back(rule_.unneeded_below(one.key, one.listed.modified,
-                                          report == present.end() ? nullptr : &report->second));
-  }
+  for (const Found& one : objects)
+    starts.push_back(
+        rule_.unneeded_below(one.key, one.listed.modified, report_of(present, one.key.partition)));
   return starts;
 }
 
@@ -91,7 +89,7 @@ Result<> Eraser::store_remainder(Task& task, Found& object, Offset start) {
   return {};
 }
 
-Result<> Eraser::erase(Task& task,
+Result<> Eraser::erase(Task& task, Refusals& refusals,
                        const std::function<Result<>(const std::vector<std::string>&)>& remove) {
   figures_.outlines = std::move(outlines_);
   for (std::span<Found> left(found_); !left.empty();) {
@@ -101,10 +99,10 @@ Result<> Eraser::erase(Task& task,
     for (size_t i = 0; i < some.size(); ++i) {
       pause_();
       TRY(steward_.check_current());
+      if (starts[i] == Offset(0)) continue;
       // A damaged object stays as it is, for an operator to put back.
-      const Result<> stored =
-          starts[i] > Offset(0) ? store_remainder(task, some[i], starts[i]) : Result<>();
-      if (!stored && !is_lost(stored.error())) return stored;
+      const Result<> stored = store_remainder(task, some[i], starts[i]);
+      if (stored || !is_lost(stored.error())) TRY(refusals.pass(stored));
     }
     // The copies may have taken minutes, and a removal must follow its leader's answer at once.
     starts = ask_starts(task, some);

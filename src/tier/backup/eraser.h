@@ -2,6 +2,7 @@
 // is replaced by its remainder, under the conditions on which a whole object would go (I-O1).
 #pragma once
 
+#include "tier/backup/removal_steps.h"
 #include "tier/backup/rule.h"
 #include "tier/backup/steward.h"
 
@@ -18,7 +19,7 @@ class Eraser {
   /// line.
   void see(Task& task, const s3::Listed& listed);
   /// Stores the remainders, and passes the keys of the objects that they replace to `remove`.
-  Result<> erase(Task& task,
+  Result<> erase(Task& task, Refusals& refusals,
                  const std::function<Result<>(const std::vector<std::string>&)>& remove);
 
  private:

@@ -15,6 +15,7 @@
 #include "controller/mirror/layouts.h"
 #include "controller/tier/layouts.h"
 #include "regex/regex.h"
+#include "tier/bucket/garbled.h"
 
 namespace taffrail::tier {
 namespace {
@@ -84,7 +85,6 @@ bool is_consistent_manifest(const Manifest& manifest) {
   return true;
 }
 
-/// Reads once more after bad bytes, which may have been damaged on their way.
 Result<Manifest> fetch_manifest(Task& task, s3::Bucket& bucket, const std::string& archive,
                                 const std::string& id, bool only_head, Instant deadline) {
   const auto fetch = [&]() -> Result<Manifest> {
@@ -102,8 +102,7 @@ Result<Manifest> fetch_manifest(Task& task, s3::Bucket& bucket, const std::strin
     ByteReader in(as_bytes(bytes));
     return take_manifest_head(as_bytes(bytes), in);
   };
-  Result<Manifest> read = fetch();
-  if (!read && read.error().code == Errc::kCorrupt) read = fetch();
+  Result<Manifest> read = unless_garbled(fetch);
   if (read && (read->backup.id != id || read->backup.archive != archive))
     read = fail(Errc::kCorrupt, "the object holds another backup");
   if (!read) return fail(read.error(), fmt::format("backup {}", printable(id)));

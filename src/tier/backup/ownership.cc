@@ -43,6 +43,12 @@ Result<> claim_archive(Task& task, Steward& steward) {
   if (!marked && (marked.error().code != Errc::kRefused ||
                   feature_level(steward.image(), kFormatVersion) < kDeliveryFormatLevel))
     return marked;
+  if (!marked && std::tie(before->url, before->endpoint) != std::tie(after.url, after.endpoint))
+    return fail(Errc::kRefused,
+                fmt::format("the bucket at the new address lacks the object {}/marker, so it is "
+                            "not a complete copy. Copy all objects, or give the backups up with "
+                            "`taffrail tier leave`",
+                            after.name));
   // The newest backup identifies the bucket as well as the marker did.
   if (!marked && (known.empty() || !listed.contains(known.back().id)))
     return fail(Errc::kRefused,

@@ -66,9 +66,9 @@ class Lines {
     for (const auto& [line, last] : last_) {
       const TopicId& topic = line.first.topic;
       if (deleted_.contains(topic) || steward.image().removals().find(topic) != nullptr) continue;
-      const auto report = present.find(line.first);
-      if (report != present.end() && report->second.line == line.second) continue;
-      const bool is_certain = report == present.end() || report->second.leader != kNoBroker;
+      const TierPartition* report = report_of(present, line.first);
+      if (report != nullptr && report->line == line.second) continue;
+      const bool is_certain = report == nullptr || report->leader != kNoBroker;
       if (is_certain && TRY(is_purged(task, steward, line, last))) continue;
       found.push_back({line, last.backup, is_certain});
     }
@@ -141,11 +141,9 @@ std::vector<std::string> removable_keys(Task& task, const Steward& steward, cons
     }
   const Reports present = steward.ask_confirmed(task, topics);
   std::vector<std::string> keys;
-  for (const auto& [listed, key] : candidates) {
-    const auto report = present.find(key.partition);
-    if (rule.allows(key, listed->modified, report == present.end() ? nullptr : &report->second))
+  for (const auto& [listed, key] : candidates)
+    if (rule.allows(key, listed->modified, report_of(present, key.partition)))
       keys.push_back(listed->key);
-  }
   return keys;
 }
 
@@ -270,15 +268,18 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
   TRY(report_kept(task, steward, lines, figures));
   TRY(check_none_lost(lost));
   if (expired.empty()) return {};
+  Refusals refusals;
   const auto remove = [&](const std::vector<std::string>& keys) -> Result<> {
     if (keys.empty()) return {};
     TRY(obtain_permission(task, steward));
     for (const BackupRecord& one : backups_of(steward.image()))
       if (one.is_claimed && !one.is_expired && !permission.listed.contains(one.id))
         return fail(Errc::kBusy, "backups were claimed during the pass");
-    TRY(remove_keys(task, steward, keys));
-    figures.removed_objects += keys.size();
-    return {};
+    return steward.each(task, keys, [&](Task& remover, const std::string& key) {
+      const Result<> removed = remove_key(remover, steward, key);
+      if (removed) ++figures.removed_objects;
+      return refusals.pass(removed);
+    });
   };
   // The bundles go before the first pause, in which a backup may be taken.
   if (!awaits_manifest(steward.image(), permission))
@@ -293,8 +294,11 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
       for (const s3::Listed& one : page.objects) eraser.see(task, one);
     return remove(removable_keys(task, steward, rule, page));
   }));
-  TRY(remove_keys(task, steward, expired));
-  return eraser.erase(task, remove);
+  // A later pass needs these manifests to remove what was refused.
+  if (refusals.first()) TRY(remove_keys(task, steward, expired));
+  TRY(eraser.erase(task, refusals, remove));
+  figures.is_complete = true;
+  return refusals.first();
 }
 
 }  // namespace taffrail::tier::backup

@@ -42,11 +42,23 @@ Result<> check_none_lost(const std::map<std::string, Error>& lost) {
                           lost.begin()->second.message, printable(lost.begin()->first)));
 }
 
+Result<> Refusals::pass(const Result<>& done) {
+  constexpr int kInRowMax = 32;
+  if (done) in_row_ = 0;
+  if (done || done.error().code != Errc::kRefused || ++in_row_ > kInRowMax) return done;
+  if (first_) first_ = done;
+  return {};
+}
+
+Result<> remove_key(Task& task, const Steward& steward, const std::string& key) {
+  steward.runtime().note(kNoteRemoveObject,
+                         [&](Note& note) { note.says("removes the object {}", key); });
+  return steward.bucket->remove(task, key, steward.soon());
+}
+
 Result<> remove_keys(Task& task, const Steward& steward, const std::vector<std::string>& keys) {
   return steward.each(task, keys, [&](Task& remover, const std::string& key) {
-    steward.runtime().note(kNoteRemoveObject,
-                           [&](Note& note) { note.says("removes the object {}", key); });
-    return steward.bucket->remove(remover, key, steward.soon());
+    return remove_key(remover, steward, key);
   });
 }
 

@@ -32,11 +32,25 @@ std::string line_folder(const Steward& steward, const LineKey& line);
 /// The object which says that this line of the backup was purged.
 std::string mark_key(const Steward& steward, const std::string& backup, const LineKey& line);
 Result<bool> has_keys(Task& task, const Steward& steward, const std::string& prefix);
+Result<> remove_key(Task& task, const Steward& steward, const std::string& key);
 Result<> remove_keys(Task& task, const Steward& steward, const std::vector<std::string>& keys);
 Result<> remove_folder(Task& task, const Steward& steward, const std::string& folder);
 
 // purge.cc
 /// Makes the items say what the bucket says about purges, and removes the marks of former backups.
 Result<> recall_purged(Task& task, const Steward& steward, const Permission& permission);
+
+/// Lets a pass go on past single objects that the store refuses, such as those under a legal hold.
+class Refusals {
+ public:
+  /// Returns `done`, unless it is a refusal. Many in a row concern the whole store, and count.
+  Result<> pass(const Result<>& done);
+  /// The outcome of the pass.
+  const Result<>& first() const { return first_; }
+
+ private:
+  Result<> first_;
+  int in_row_ = 0;
+};
 
 }  // namespace taffrail::tier::backup

@@ -86,7 +86,7 @@ Result<> Steward::open(Task& task) {
 Result<> Steward::check_current() const {
   if (leading_term(shard.broker()) != term)
     return fail(Errc::kNotLeader, "the metadata has another leader");
-  if (!archive.name.empty() && archive_of(image()).value_or(ArchiveRecord{}).name != archive.name)
+  if (!archive.name.empty() && archive_name(image()) != archive.name)
     return fail(Errc::kNotLeader, "the cluster has left the archive");
   return {};
 }

@@ -17,6 +17,11 @@ namespace taffrail::tier::backup {
 
 using Action = TierRequest::Action;
 using Reports = std::map<PartitionKey, TierPartition>;
+/// Null if the metadata has no such partition.
+inline const TierPartition* report_of(const Reports& reports, const PartitionKey& key) {
+  const auto found = reports.find(key);
+  return found == reports.end() ? nullptr : &found->second;
+}
 using Changes = std::vector<ArchiveCommand::Change>;
 
 /// One job within one term of group 0. Once that term is over, or the cluster has left the archive
@@ -152,6 +157,7 @@ struct RemovalFigures {
   uint64_t removed_objects = 0;
   std::vector<TierFinding> kept_lines = {};
   bool may_lack_lines = true;    ///< A partition was silent, or lines may have changed since.
+  bool is_complete = true;       ///< The last pass has tried every object.
   ObjectOutlines outlines = {};  ///< What the last pass has read of the first objects of each line.
 };
 /// Updates `kept_lines` as remove_expired() does. It only reads, so it needs no permission.

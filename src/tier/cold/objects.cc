@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "record/batch.h"
+#include "tier/bucket/garbled.h"
 
 namespace taffrail::tier {
 namespace {
@@ -49,9 +50,7 @@ Result<T> ColdObjects::read_part(Task& task, const ColdTable& table, const Objec
                                  const std::optional<Block>& block,
                                  const std::function<Result<T>(const Place&)>& read) {
   const Place place = TRY(place_of(task, table, id));
-  Result<T> got = read(place);
-  // The bytes may have been damaged on their way.
-  if (!got && got.error().code == Errc::kCorrupt) got = read(place);
+  Result<T> got = unless_garbled([&] { return read(place); });
   const Key key{table.key, id.random};
   const auto known = damage_.find(key);
   if (got) {

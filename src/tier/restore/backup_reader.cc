@@ -5,12 +5,11 @@
 #include <algorithm>
 #include <set>
 
-#include "base/text/numbers.h"
-#include "base/text/strings.h"
 #include "mirror/fill/partition_filler.h"
 #include "record/builder.h"
 #include "record/control.h"
 #include "runtime/limit.h"
+#include "tier/bucket/garbled.h"
 #include "tier/cold/damage.h"
 
 namespace taffrail::tier::restore {
@@ -20,16 +19,6 @@ const NoteKind kNoteRestoreBorrow("tier.restore_borrow");
 
 constexpr size_t kReadBlocksMax = 4;
 constexpr size_t kKeptFootersMax = 8;
-/// Bytes may have been damaged on their way.
-constexpr int kReadsOfDamage = 3;
-
-template <class Read>
-auto unless_garbled(const Read& read) {
-  auto got = read();
-  for (int reads = 1; reads < kReadsOfDamage && !got && got.error().code == Errc::kCorrupt; ++reads)
-    got = read();
-  return got;
-}
 
 Slice empty_batch_before(Offset end, int64_t timestamp_ms) {
   BatchBuilder empty({.max_timestamp_ms = timestamp_ms,
@@ -209,10 +198,6 @@ class BackupReader::Finder {
   std::optional<std::vector<ObjectId>> listed_;
 };
 
-std::string text_of_gap(const PartitionKey& key, const Gap& gap) {
-  return fmt::format("{}{}-{}", folder_of("", key), gap.from.value, gap.end.value);
-}
-
 Result<std::shared_ptr<const BackupReader>> BackupReader::open(Task& task, Shard& shard,
                                                                const RestoreRecord& what) {
   const auto bucket = TRY(shard.buckets().open(task, what.source));
@@ -230,22 +215,13 @@ BackupReader::BackupReader(Shard& shard, const RestoreRecord& what, Manifest man
   for (size_t i = 0; i < manifest_.partitions.size(); ++i)
     if (const PartitionKey& key = manifest_.partitions[i].key; uploaded.contains(key.topic))
       entries_[key] = i;
-  for (const std::string& text : what.purged) {
-    if (!names_gap(text)) continue;
-    const size_t offsets = text.rfind('/') + 1;
-    const auto ends = split_at(std::string_view(text).substr(offsets), "-");
-    gaps_.emplace(text.substr(0, offsets),
-                  Gap{Offset(parse_number<int64_t>(ends.front()).value_or(0)),
-                      Offset(parse_number<int64_t>(ends.back()).value_or(0))});
-  }
+  for (const SkippedRange& one : skipped_ranges(what))
+    gaps_[{one.topic, one.partition}].push_back({one.from, one.end});
 }
 
 std::vector<Gap> BackupReader::gaps(const PartitionKey& key) const {
-  std::vector<Gap> all;
-  if (gaps_.empty()) return all;
-  for (auto [next, end] = gaps_.equal_range(folder_of("", key)); next != end; ++next)
-    all.push_back(next->second);
-  return all;
+  const auto found = gaps_.empty() ? gaps_.end() : gaps_.find({key.topic.text(), key.partition});
+  return found == gaps_.end() ? std::vector<Gap>() : found->second;
 }
 
 const TierPartition& BackupReader::entry(const PartitionKey& key) const {
@@ -354,8 +330,8 @@ Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at,
       found.insert(found.begin(), {of.start, of.start, finder.table_loss->message});
     if (const auto footer = object.footer) {
       Result<Offset> next = finder.read(object, at, of.end, kReadBlocksMax, check);
-      for (int reads = 0; reads < kReadsOfDamage && !next && means_damage(next.error()); ++reads)
-        next = finder.read(object, at, of.end, 1, check);
+      if (!next && means_damage(next.error()))
+        next = unless_garbled([&] { return finder.read(object, at, of.end, 1, check); });
       if (next || !means_damage(next.error())) {
         at = TRY(next);
         continue;

@@ -22,8 +22,6 @@ struct Gap {
   Offset end;
   std::string why = {};
 };
-/// "/TOPIC_ID/PARTITION/FROM-END", as it stands in RestoreRecord::purged.
-std::string text_of_gap(const PartitionKey& key, const Gap& gap);
 
 /// Errors of all functions: kCorrupt, kUnsupported, and those of the bucket.
 class BackupReader {
@@ -67,7 +65,7 @@ class BackupReader {
   const std::string archive_;
   const Manifest manifest_;
   std::map<PartitionKey, size_t> entries_;
-  std::multimap<std::string, Gap> gaps_;  ///< By the text before their offsets.
+  std::map<std::pair<std::string, int32_t>, std::vector<Gap>> gaps_;
   const TierPartition none_ = {};
 };
 

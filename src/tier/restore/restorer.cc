@@ -116,8 +116,9 @@ class Restorer final : public Part {
     const std::optional<Term> term = mirror::rounds::leading_term(broker_);
     if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
     RestoreRecord what{"verification", given.source, given.archive, given.backup, given.topics};
+    TRY(shard_.buckets().open(task, what.source));  // An unknown source is no damage.
     auto opened = open_anew(task, what);
-    if (!opened && request.partitions.empty() && opened.error().code == Errc::kCorrupt)
+    if (!opened && request.partitions.empty() && means_damage(opened.error()))
       return TierReply{.restores = {what},
                        .findings = {{"backup damaged", "", opened.error().message, true}}};
     const auto backup = TRY(std::move(opened));

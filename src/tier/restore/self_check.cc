@@ -53,7 +53,7 @@ class SelfCheck final : public Part {
   };
 
   const ClusterImage& image() const { return broker_.controller().image(); }
-  std::string archive() const { return archive_of(image()).value_or(ArchiveRecord{}).name; }
+  std::string archive() const { return archive_name(image()); }
   bool is_current() const {
     return state_.term == backup::leading_term(broker_) && state_.archive == archive();
   }

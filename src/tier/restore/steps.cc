@@ -205,8 +205,7 @@ Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
 
 Result<> Steps::begin(Task& task) {
   stored_.clear();
-  if (archive_of(image()).value_or(ArchiveRecord{}).name != record_.archive)
-    return store(task, "begun");
+  if (archive_name(image()) != record_.archive) return store(task, "begun");
   // A backup of this archive without an item is that of a copied cluster, or predates a rewind.
   const auto item = image().archive_items().find("backup/" + record_.backup);
   if (item == image().archive_items().end()) return store(task, "begun");
@@ -229,9 +228,8 @@ Result<> Steps::create_topics(Task& task, const BackupReader& backup) {
     MirrorChange change{.kind = MirrorChange::Kind::kCreate};
     // One jump is enough.
     const int64_t used = backup.manifest().floors.producer_id;
-    if (used > image().next_producer_id() ||
-        (archive_of(image()).value_or(ArchiveRecord{}).name != record_.archive &&
-         topics_of_restore(image(), record_.id).empty()))
+    if (used > image().next_producer_id() || (archive_name(image()) != record_.archive &&
+                                              topics_of_restore(image(), record_.id).empty()))
       change = MirrorChange::creation_above_producers(record_.archive, used);
     change.topics = std::move(piece);
     TRY(submit(task, make_mirror_command(change)));

@@ -76,8 +76,7 @@ Result<TierReply> Steps::rehearse(Task& task, const BackupReader& backup) {
 Result<TierReply> verify_partitions(Task& task, BrokerContext& broker, const BackupReader& backup,
                                     std::vector<TierPartition> places, Instant deadline) {
   Runtime& runtime = broker.runtime();
-  const bool is_own = archive_of(broker.controller().image()).value_or(ArchiveRecord{}).name ==
-                      backup.manifest().backup.archive;
+  const bool is_own = archive_name(broker.controller().image()) == backup.manifest().backup.archive;
   std::map<TopicId, std::string> names;
   for (const TierTopic& topic : backup.manifest().topics) names[topic.id] = topic.name;
   TierReply reply{.restores = {{}}};
@@ -95,7 +94,7 @@ Result<TierReply> verify_partitions(Task& task, BrokerContext& broker, const Bac
     has_advanced |= place.start > from;
     for (const Gap& gap : gaps) {
       reply.findings.push_back(describe_gap(names[place.key.topic], place.key.partition, gap));
-      reply.restores.front().purged.push_back(text_of_gap(place.key, gap));
+      reply.restores.front().purged.push_back(text_of_gap(place.key, gap.from, gap.end));
     }
     if (is_own && backup.manifest().is_whole_in(backup.entry(place.key)))
       for (const Gap& gap : gaps) (void)record_gap(reader, broker, backup.entry(place.key), gap);

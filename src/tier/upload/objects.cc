@@ -5,6 +5,7 @@
 #include "runtime/entropy.h"
 #include "storage/compaction/compacted_file.h"
 #include "tier/backup/steward.h"
+#include "tier/bucket/garbled.h"
 #include "tier/cold/damage.h"
 #include "tier/upload/job.h"
 
@@ -92,9 +93,7 @@ FooterSource UploadJob::footers_of(Task& task, const TierState& table) {
     const auto read = [&] {
       return read_footer(task, *place->first, place->second, table.line, id, deadline());
     };
-    Result<Footer> footer = read();
-    if (!footer && footer.error().code == Errc::kCorrupt) footer = read();
-    return std::make_shared<const Footer>(TRY(footer));
+    return std::make_shared<const Footer>(TRY(unless_garbled(read)));
   };
 }
 

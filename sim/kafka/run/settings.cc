@@ -151,6 +151,7 @@ constexpr std::string_view kDiffersWords[] = {"retention", "policy", "bytes"};
 // In the order of CachingUse.
 constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
 constexpr std::string_view kRackWords[] = {"none", "round", "pairs"};
+constexpr std::string_view kBucketCostWords[] = {"none", "deletion", "refusal", "link", "restore"};
 constexpr std::string_view kKeySourceWords[] = {"file", "web-identity", "container", "instance"};
 // In the order of ClerkWork.
 constexpr std::string_view kClerkWords[] = {"none", "table", "queue"};
@@ -488,6 +489,9 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("tier.odd_lags", has_tiers)
         .means(
             "After the heal, a backup pins two lags of compaction that conflict. Uploads lag too."),
+    word_setting("tier.cost", kBucketCostWords, has_tiers)
+        .means("At the end, a deletion overtakes an upload, the store refuses uploads, a large "
+               "record is read over a slow link, or a restore's reads are counted."),
     switch_setting("tier.schemas", has_tiers).means("East has a schema."),
     switch_setting("tier.bare_west", has_tiers).means("West has no bucket, so it borrows nothing."),
     switch_setting("tier.quota", has_tiers)

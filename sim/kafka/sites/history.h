@@ -127,6 +127,7 @@ class History final : public LossListener {
   using Check = std::function<std::optional<Violation>(const Branch&)>;
 
   History(World& world, const Names& reported) : names(reported), world_(world) {}
+  Instant now() const { return world_.now(); }
 
   // history.cc: what brokers commit, and what they lose.
   void see_metadata(Site site, LogIndex index, const ClusterImage& image);

@@ -42,13 +42,14 @@ Duration Procedure::timeout() const {
   return sites_.nemesis().healed() ? std::max(10_s, repeated_for_) : 1'500_ms;
 }
 
+// Brokers take a minute to abort a transaction whose marker an unclean election has lost.
+Duration Procedure::usual_time() const { return history_.losses > 0 ? 120_s : 60_s; }
+
 Result<> Procedure::repeat(std::string_view what, const std::function<Result<>()>& attempt,
                            const std::function<uint64_t()>& left) {
   World& world = sites_.world;
   const Instant began = world.now();
-  // Brokers take a minute to abort a transaction whose marker an unclean election has lost.
-  Wait wait(world, "operator", history_.losses > 0 ? 120_s : 60_s,
-            std::max(began, Instant{} + sites_.scenario.length));
+  Wait wait(world, "operator", usual_time(), std::max(began, Instant{} + sites_.scenario.length));
   for (Duration pause = 20_ms; !is_overtaken(); pause = std::min(pause * 2, 250_ms)) {
     repeated_for_ = world.now() - began;
     Result<> done = attempt();
@@ -293,6 +294,7 @@ Result<> Procedure::finish() {
   if (has_backups(sites_.scenario)) TRY(BackingUp(*this).check_last_backup());
   if (sites_.mirrors && !sites_.gone) TRY(read_site(standby()));
   TRY(read_site(at_));
+  if (has_tiers(sites_.scenario)) TRY(BackingUp(*this).check_costs());
   return has_backups(sites_.scenario) ? BackingUp(*this).see_garbage_go() : Result<>();
 }
 

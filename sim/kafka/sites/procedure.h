@@ -91,6 +91,8 @@ class Procedure {
   /// The time for one attempt. It is short at first, so that more steps meet faults. After the heal
   /// it doubles with each attempt that uses it up.
   Duration timeout() const;
+  /// A step that takes longer after the heal makes the run slow.
+  Duration usual_time() const;
   Instant soon() const { return c_.in(2_s); }
   bool is_of_mirror() const { return step_.kind == KafkaFault::kMirror; }
   Site standby() const { return other(at_); }

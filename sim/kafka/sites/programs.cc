@@ -119,12 +119,13 @@ Result<Offset> Programs::produce(Client& c, const PartitionKey& key, Slice batch
   return told.base_offset;
 }
 
-Result<> Programs::write(Client& c, const PartitionKey& key, int64_t records) {
+Result<> Programs::write(Client& c, const PartitionKey& key, int64_t records, size_t least_bytes) {
   const Topic& topic = history_.topics[key.topic];
   BatchBuilder batch;
   client::Record last;
   for (int64_t i = 0; i < records; ++i) {
     last = draw_record(c, topic.site, topic.name);
+    last.value->resize(std::max(last.value->size(), least_bytes), '.');
     if (topic.name == kTable && c.draws.hits(1, 4, "a tombstone")) last.value.reset();
     add_record(batch, last);
   }

@@ -22,8 +22,8 @@ class Programs final : private client::ClientObserver {
   /// Stops them, and waits until they have ended.
   Result<> drain(Client& c);
   uint64_t sent() const { return next_value_; }
-  /// Writes one batch without a producer id.
-  Result<> write(Client& c, const PartitionKey& key, int64_t records = 1);
+  /// Writes one batch without a producer id. Each value has at least `least_bytes`.
+  Result<> write(Client& c, const PartitionKey& key, int64_t records = 1, size_t least_bytes = 0);
   /// Writes the first batch of a producer whose id both clusters have given out, as two clusters of
   /// Kafka do. Each attempt at one site repeats `record`.
   Result<> write_as_twin(Client& c, const PartitionKey& key, const client::Record& record);

@@ -351,6 +351,7 @@ void SiteDraws::draw(bool with_mirror) {
     s.stated["security.login"] = std::to_underlying(ClientLogin::kPlain);
     add_late_founder(s.length);
   }
+  if (!with_mirror && one_in(4)) s.stated["tier.cost"] = one_of({1, 2, 3, 4});
   sort_by_time(s.faults);
 }
 

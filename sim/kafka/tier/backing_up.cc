@@ -12,12 +12,18 @@
 #include "partition/tier/tiering.h"
 
 namespace taffrail::sim::sites {
+namespace {
+
+Changes pace_of_backups(Duration interval) {
+  return {{std::string(kBackupIntervalConfig), std::to_string(interval.ms())},
+          {std::string(kBackupRetentionConfig), std::to_string(4 * interval.ms())}};
+}
+
+}  // namespace
 
 Result<> BackingUp::prepare() {
   const RunSettings& set = sites_.settings;
-  const int64_t interval_ms = set.time("tier.interval").ms();
-  Changes pace = {{std::string(kBackupIntervalConfig), std::to_string(interval_ms)},
-                  {std::string(kBackupRetentionConfig), std::to_string(4 * interval_ms)}};
+  Changes pace = pace_of_backups(set.time("tier.interval"));
   // A team that may not pause its retention can still get a restored topic.
   pace["taffrail.topic.limits.old"] = "taffrail.retention.paused=false";
   for (const char* way : {"copy", "fetch"})
@@ -220,7 +226,12 @@ Result<> BackingUp::see_garbage_go() {
   // A backup that was made by a wrong clock may stay for years.
   if (sites_.scenario.has(FaultKind::kClockJump)) return {};
   std::set<std::string>& garbage = desk_.garbage;
+  const Instant overdue = c_.in(usual_time());
   const auto are_gone = [&]() -> Result<> {
+    // Each backup stays in the metadata for 20 minutes, and thousands would make a failure slow.
+    if (c_.runtime.now() > overdue)
+      TRY(client::ClusterAdmin(c_.at(at_))
+              .alter_configs(c_.task, {}, pace_of_backups(5_s), soon()));
     if (history_.losses > 0) TRY(purge(garbage));
     std::erase_if(garbage, [&](const std::string& path) { return !judge_.holds(path); });
     if (garbage.empty()) return {};

@@ -44,6 +44,9 @@ class BackingUp : public Procedure {
   Result<> lose_log();
   Result<> leave();
 
+  // costs.cc
+  Result<> check_costs();
+
  private:
   using Action = TierRequest::Action;
 
@@ -101,6 +104,13 @@ class BackingUp : public Procedure {
   /// Deletes the partition's topic, restores it, and backs the copy up.
   Result<PartitionKey> replace_by_copy(const PartitionKey& key);
   Result<> recover_log(const PartitionKey& key, uint64_t line);
+
+  // costs.cc
+  Result<> strain_new_topic(std::string_view what);
+  Result<> outlast_refusal();
+  Result<> overtake_upload(const PartitionKey& key);
+  Result<> read_over_slow_link(const PartitionKey& key);
+  Result<> restore_frugally();
 
   BucketJudge& judge_;
 };

@@ -27,6 +27,7 @@ struct Backup {
   Site site = kEast;
   BackupRecord record;                     ///< As the metadata last had it.
   std::optional<tier::Manifest> manifest;  ///< Once it is in the store.
+  Instant stored;
   std::map<PartitionKey, const Branch*> branches;
   /// Each partition's branch when the item was listed. The manifest may land after a later loss.
   std::map<PartitionKey, const Branch*> listed_in;

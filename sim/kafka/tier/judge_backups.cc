@@ -136,6 +136,7 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
   if (backup.manifest) return;
   backup.site = site;
   backup.manifest = std::move(manifest);
+  backup.stored = history_.now();
   backup.has_expired |= given_up_.contains(backup.manifest->backup.archive);
   if (backup.has_expired) return;
   ++history_.reached[backup.manifest->backup.is_whole ? "whole backups" : "partial backups"];

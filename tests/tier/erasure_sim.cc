@@ -115,6 +115,22 @@ TEST_F(BucketErasure, GoesOnPastAnObjectThatTheStoreDoesNotRelease) {
   });
 }
 
+TEST_F(BucketErasure, TakesTrimmedRecordsThatAreDamagedInTheBucket) {
+  on([&](const Bench& b) {
+    b.create("t");
+    b.write("t", {"secret" + std::string(900'000, 'v'), std::string(900'000, 'v'), "public"});
+    b.back_up();
+    trim(b, 2);
+    b.back_up();
+    ASSERT_EQ(holders_of("secret"), holders_of("public"));
+    store.objects.at(holders_of("secret").at(0)).bytes[1000] ^= 1;
+    b.let_pass(kRetention * 3 / 2);
+    EXPECT_THAT(holders_of("secret"), IsEmpty());
+    b.restore({.topics = "t", .prefix = "old."});
+    EXPECT_THAT(b.read("old.t"), ElementsAre("public"));
+  });
+}
+
 TEST_F(BucketErasure, SparesWhatAKeptBackupHas) {
   on([&](const Bench& b) {
     b.create("t");

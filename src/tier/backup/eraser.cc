@@ -69,7 +69,7 @@ Result<> Eraser::store_remainder(Task& task, Found& object, Offset start) {
   Result<Footer> footer;
   std::optional<Remainder> rest;
   runtime.compute(task, [&] {
-    footer = parse_object(bytes);
+    footer = parse_object(bytes, start);  // No verification reports damage below the start.
     if (footer && (footer->line != key.line || footer->id != key.id)) footer = fail(Errc::kCorrupt);
     if (footer) rest = make_remainder(bytes, *footer, start);
   });

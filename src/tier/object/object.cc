@@ -193,11 +193,12 @@ std::optional<ObjectKey> parse_key(std::string_view key) {
 
 // --- Reading.
 
-Result<Footer> parse_object(ByteView bytes) {
+Result<Footer> parse_object(ByteView bytes, Offset from) {
   Footer footer = TRY(parse_footer_in(bytes, bytes.size()));
   for (const Block& block : footer.blocks)
-    TRY(walk_object_block(block, bytes.subspan(block.position, block.size_bytes),
-                          [](size_t, size_t) {}));
+    if (block.end > from)
+      TRY(walk_object_block(block, bytes.subspan(block.position, block.size_bytes),
+                            [](size_t, size_t) {}));
   return footer;
 }
 
@@ -303,10 +304,15 @@ void fold_rows(std::vector<TierRow>& rows, size_t width) {
 std::optional<Remainder> make_remainder(const Slice& bytes, Footer footer, Offset start) {
   Offset first = footer.first();
   ByteCount position = 0;
+  for (const Block& block : footer.blocks)
+    if (block.end <= start) {
+      first = block.end;
+      position = block.position + block.size_bytes;
+    }
   const Block& last = footer.blocks.back();
   const ByteView batches = bytes.view().first(last.position + last.size_bytes);
-  for (auto batch = BatchView::of(batches); batch && batch->next_offset() <= start;
-       batch = BatchView::of(batches.subspan(position))) {
+  for (auto batch = BatchView::of(batches.subspan(position));
+       batch && batch->next_offset() <= start; batch = BatchView::of(batches.subspan(position))) {
     first = batch->next_offset();
     position += batch->size_bytes();
   }

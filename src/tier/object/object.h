@@ -60,8 +60,8 @@ struct Footer {
 };
 
 // Errors of all: kCorrupt, kUnsupported, and those of the bucket.
-/// Checks a whole object.
-Result<Footer> parse_object(ByteView bytes);
+/// Checks a whole object, except for the blocks that end at or below `from`.
+Result<Footer> parse_object(ByteView bytes, Offset from = kNoOffset);
 /// Also checks that the footer has this name. If the object is gone, it reads its remainder.
 Result<Footer> read_footer(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
                            const ObjectId& id, Instant deadline);

@@ -14,8 +14,8 @@ struct Remainder {
   Offset first;
   Slice bytes;
 };
-/// The checked object `bytes` without its batches that end at or below `start`, which lies below
-/// its end. Nothing if there is no such batch.
+/// The object `bytes` without its batches that end at or below `start`, which lies below its end.
+/// It must be checked from `start` on. Nothing if there is no such batch.
 std::optional<Remainder> make_remainder(const Slice& bytes, Footer footer, Offset start);
 
 class ObjectWriter {

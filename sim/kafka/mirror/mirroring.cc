@@ -61,6 +61,8 @@ Result<> Mirroring::pause() {
 Result<> Mirroring::uncompact() {
   Topic& table = *TRY(use(at_, kTable));
   TRY(insist("alter a topic", [&] { return alter(at_, kTable, {{"cleanup.policy", "delete"}}); }));
+  // The history sees a record when it is applied, and an earlier one may still replace others.
+  TRY(insist("see all commits applied", [&] { return require(sites_.has_applied_all(at_)); }));
   table.keeps_all = true;
   return programs_.write(c_, {table.id, 0}, 8);
 }

@@ -128,6 +128,12 @@ Knobs draw_knobs(const Scenario& scenario, const RunSettings& set) {
   return knobs;
 }
 
+Duration time_on_link(const Knobs& knobs, ByteCount size) {
+  const Duration round_trip = (knobs.net.latency.base + knobs.net.latency.jitter) * 2;
+  return round_trip * static_cast<int64_t>(size / knobs.net.window_bytes) +
+         1_s * static_cast<int64_t>(size) / static_cast<int64_t>(knobs.net.bytes_per_second);
+}
+
 SecurityOptions draw_security(const Scenario& scenario, const RunSettings& set) {
   const auto version = set.get<TlsVersion>("security.tls");
   return {.tls = has_tls(scenario),

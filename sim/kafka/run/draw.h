@@ -25,6 +25,9 @@ struct DrawnCluster {
 };
 
 Knobs draw_knobs(const Scenario& scenario, const RunSettings& set);
+/// The longest time that a frame needs between two brokers. Heartbeats wait for a frame that is too
+/// small to be sent in pieces, so a follower elects another leader if this exceeds its timeout.
+Duration time_on_link(const Knobs& knobs, ByteCount size);
 SecurityOptions draw_security(const Scenario& scenario, const RunSettings& set);
 DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set);
 WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set);

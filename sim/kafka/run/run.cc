@@ -63,14 +63,6 @@ void note_kafka_fault(SimCluster& cluster, const Fault& fault) {
           : "carries out " + fault.text());
 }
 
-// The longest time that a frame needs between two brokers. Heartbeats wait for a frame that is too
-// small to be sent in pieces, so a follower elects another leader if this exceeds its timeout.
-Duration time_on_link(const Knobs& knobs, ByteCount size) {
-  const Duration round_trip = (knobs.net.latency.base + knobs.net.latency.jitter) * 2;
-  return round_trip * static_cast<int64_t>(size / knobs.net.window_bytes) +
-         1_s * static_cast<int64_t>(size) / static_cast<int64_t>(knobs.net.bytes_per_second);
-}
-
 std::vector<Duration> short_timers(const NodeConfig& config) {
   std::vector<Duration> timers{config.producer_expiration,
                                config.server.idle_max,

@@ -491,7 +491,8 @@ constexpr RunSetting kRunSettings[] = {
             "After the heal, a backup pins two lags of compaction that conflict. Uploads lag too."),
     word_setting("tier.cost", kBucketCostWords, has_tiers)
         .means("At the end, a deletion overtakes an upload, the store refuses uploads, a large "
-               "record is read over a slow link, or a restore's reads are counted."),
+               "record is read over a slow link, or a restore's reads are counted. The first three "
+               "need links that carry 150 KiB within an election timeout."),
     switch_setting("tier.schemas", has_tiers).means("East has a schema."),
     switch_setting("tier.bare_west", has_tiers).means("West has no bucket, so it borrows nothing."),
     switch_setting("tier.quota", has_tiers)

@@ -143,6 +143,11 @@ bool History::is_stored(const std::string& value, const Ack& ack) {
   });
 }
 
+bool History::has_seen_all_acknowledged() {
+  return std::ranges::all_of(acks_,
+                             [this](const auto& one) { return is_stored(one.first, one.second); });
+}
+
 void History::check_writes() {
   for (const Waiting& one : waiting_)
     if (!topics[one.key.topic].was_gone)

@@ -168,6 +168,8 @@ class History final : public LossListener {
   void see_lookup(const PartitionKey& key, size_t since, Offset end, int64_t time, Offset found);
   /// Call when the clusters have settled.
   void check_writes();
+  /// A broker may acknowledge a record, and be killed before any broker has applied it.
+  bool has_seen_all_acknowledged();
   size_t acknowledged() const { return acks_.size(); }
   bool may_be_older(int64_t time_ms, int64_t age_ms) const;
 

@@ -17,7 +17,7 @@ Result<> Procedure::lose(const std::function<void()>& loss,
   bool is_done = false;
   TRY(insist("see all commits applied", [&]() -> Result<> {
     TRY(sites_.outside(c_, [&] {
-      is_done = sites_.has_applied_all(at_);
+      is_done = sites_.has_applied_all(at_) && history_.has_seen_all_acknowledged();
       if (is_done) loss();
     }));
     return require(is_done);

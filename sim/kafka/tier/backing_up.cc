@@ -226,10 +226,12 @@ Result<> BackingUp::see_garbage_go() {
   // A backup that was made by a wrong clock may stay for years.
   if (sites_.scenario.has(FaultKind::kClockJump)) return {};
   std::set<std::string>& garbage = desk_.garbage;
-  const Instant overdue = c_.in(usual_time());
+  const Instant began = c_.runtime.now();
   const auto are_gone = [&]() -> Result<> {
+    // For each page the removal lists all backups, and with tiny pages it cannot keep up with them.
+    if (c_.runtime.now() > began + usual_time() / 4) sites_.store().page_keys = 1'000;
     // Each backup stays in the metadata for 20 minutes, and thousands would make a failure slow.
-    if (c_.runtime.now() > overdue)
+    if (c_.runtime.now() > began + usual_time())
       TRY(client::ClusterAdmin(c_.at(at_))
               .alter_configs(c_.task, {}, pace_of_backups(5_s), soon()));
     if (history_.losses > 0) TRY(purge(garbage));

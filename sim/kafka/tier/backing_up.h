@@ -91,6 +91,7 @@ class BackingUp : public Procedure {
   struct Spoiled {
     std::string path;
     ObjectStore::Object intact;
+    Offset harmed_end;  ///< The records from here on are still readable.
   };
   /// Hides one of the stored objects among `paths`, or changes a byte of it. The judge's copy stays
   /// intact, because put_back() follows.

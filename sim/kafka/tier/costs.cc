@@ -1,5 +1,6 @@
 // The oracle I-O6: what the ways to and from the bucket may cost. These procedures follow the heal
 // and the end of all programs, so each request that they count is a part of their own work.
+#include "sim/kafka/run/draw.h"
 #include "sim/kafka/tier/backing_up.h"
 
 namespace taffrail::sim::sites {
@@ -24,6 +25,8 @@ Result<> BackingUp::check_costs() {
 }
 
 Result<> BackingUp::strain_new_topic(std::string_view what) {
+  if (time_on_link(sites_.world.knobs(), 150_KiB) >= sites_.settings.time("raft.election_timeout"))
+    return {};
   const std::string name = fmt::format("news-{}", ++desk_.names);
   TRY(create(name));
   const PartitionKey key{TRY(use(at_, name))->id, 0};
@@ -80,9 +83,8 @@ Result<> BackingUp::read_over_slow_link(const PartitionKey& key) {
   store.download_bytes_per_second = kSlowLinkBytesPerSecond;
   TRY(insist("read over a slow link", [&] { return programs_.read_all(c_, key, true); }));
   ++history_.reached["reads over a slow link"];
-  if (store.shortest_abandoned && *store.shortest_abandoned < 8_s)
-    object(violated(kCalmCosts, "a broker abandons a download that has flowed for {} ms",
-                    store.shortest_abandoned->ms()));
+  if (store.abandoned_downloads > 0)
+    object(violated(kCalmCosts, "a broker abandons a download although its bytes flow"));
   return {};
 }
 

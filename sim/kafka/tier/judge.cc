@@ -127,10 +127,10 @@ bool BucketJudge::has_remainder(const std::string& path) const {
   return own && other && own->partition == other->partition && own->id == other->id;
 }
 
-bool BucketJudge::is_named(const Backup& backup, const std::string& path) {
+bool BucketJudge::is_named(const Backup& backup, const std::string& path, Offset end) {
   const std::optional<tier::ObjectKey> object = key_in_path(path);
   if (!holds(path) || !backup.manifest || !backup.branches.contains(object->partition) ||
-      !backup.is_whole_in(object->partition))
+      !backup.is_whole_in(object->partition) || backup.find(object->partition)->start >= end)
     return false;
   auto without = objects_.extract(path);
   const TierPartition& entry = *backup.find(object->partition);

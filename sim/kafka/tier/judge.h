@@ -64,8 +64,9 @@ class BucketJudge final : public HistoryReader {
   void check_cold(const PartitionKey& key, std::string_view oracle, std::string_view when);
   /// The objects that hold the partition's records.
   std::vector<std::string> paths_of(const PartitionKey& key);
-  /// Whether the backup needs records of that object for a partition in which it is whole.
-  bool is_named(const Backup& backup, const std::string& path);
+  /// Whether the backup needs records of that object below `end`, for a partition in which it is
+  /// whole.
+  bool is_named(const Backup& backup, const std::string& path, Offset end);
   /// The path, and for an object of records its offsets beside the start of its partition.
   std::string describe(const std::string& path);
   /// Whether the store has a remainder of that object too.

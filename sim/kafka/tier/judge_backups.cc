@@ -86,7 +86,8 @@ void BucketJudge::check_expiry(const Backup& backup) {
     const auto lists_it = [&](const Backup& other) {
       return other.find(entry.key) != nullptr && other.find(entry.key)->line == entry.line;
     };
-    if (is_lost(entry) && !another(lists_it)) object("it is the last that lists a lost line");
+    if (entry.start < entry.end && is_lost(entry) && !another(lists_it))
+      object("it is the last that lists a lost line");
   }
   if (backup.record.is_whole && !another([](const Backup& b) { return b.record.is_whole; }))
     object("it is the last whole one");
@@ -144,16 +145,18 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
     history_.blame(
         violated(kWholeBackup, "the backup {} does not wait for a topic that is not tiered", id));
   for (const TierPartition& entry : backup.manifest->partitions) {
-    const auto reaches_it = [&](const Branch& one) { return one.end >= entry.end; };
-    if (std::ranges::any_of(history_.branches(entry.key), reaches_it) || !entry.is_bundled()) {
+    const Branch& own = backup.listed_in.contains(entry.key) ? *backup.listed_in.at(entry.key)
+                                                             : history_.log(entry.key);
+    if (own.end >= entry.end || !entry.is_bundled() || &own != &history_.log(entry.key)) {
       find_branch(backup, entry);
       continue;
     }
     // A bundle may hold committed records that no broker has applied yet.
-    history_.fit(entry.key, 0, entry.end, [&, this](const Branch&) -> std::optional<Violation> {
-      find_branch(backup, entry);
-      return std::nullopt;
-    });
+    history_.fit(entry.key, own.number, entry.end,
+                 [&, this](const Branch&) -> std::optional<Violation> {
+                   find_branch(backup, entry);
+                   return std::nullopt;
+                 });
   }
   for (const TierQueueStart& queue : backup.manifest->queues) {
     if (queue.group != kJobs || history_.topics[queue.key.topic].origin != nullptr) continue;

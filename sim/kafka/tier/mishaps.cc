@@ -81,11 +81,17 @@ std::optional<BackingUp::Spoiled> BackingUp::spoil(std::vector<std::string> path
   if (paths.empty()) return std::nullopt;
   const std::string path = paths[c_.draws.draw(paths.size(), "which object")];
   const ObjectStore::Object intact = objects.at(path);
-  objects[path].bytes[c_.draws.draw(intact.bytes.size(), "which byte")] ^= 1;
+  const size_t position = c_.draws.draw(intact.bytes.size(), "which byte");
+  objects[path].bytes[position] ^= 1;
+  Offset harmed_end(INT64_MAX);
+  if (const auto footer = tier::parse_object(as_bytes(intact.bytes)); footer && !hides)
+    for (const tier::Block& block : footer->blocks)
+      if (block.position <= position && position < block.position + block.size_bytes)
+        harmed_end = block.end;
   if (hides) objects.erase(path);
   note_fault(sites_.world, sites_.store().machine(), step_,
              (hides ? "loses the object " : "damages the object ") + path);
-  return Spoiled{path, intact};
+  return Spoiled{path, intact, harmed_end};
 }
 
 void BackingUp::put_back(const Spoiled& object) {
@@ -105,7 +111,7 @@ Result<> BackingUp::damage() {
       paths.push_back(path);
   const std::optional<Spoiled> spoiled = spoil(std::move(paths), /*hides=*/step_.amount == 1);
   if (!spoiled) return {};
-  const auto& [path, intact] = *spoiled;
+  const auto& [path, intact, harmed_end] = *spoiled;
   if (c_.draws.hits(1, 2, "a restart")) TRY(sites_.outside(c_, [this] { sites_.restart(at_); }));
   TRY(c_.sleep(step_.duration));
   (void)programs_.read_all(c_, key, /*committed=*/true);
@@ -135,7 +141,8 @@ Result<> BackingUp::await_self_check(const Spoiled& object) {
         judge_.has_remainder(object.path))
       return {};
     TRY(require(!status.backups.empty()));
-    return require(!judge_.is_named(judge_.backups.at(status.backups.back().id), object.path),
+    const Backup& newest = judge_.backups.at(status.backups.back().id);
+    return require(!judge_.is_named(newest, object.path, object.harmed_end),
                    "the newest backup needs " + object.path);
   });
 }

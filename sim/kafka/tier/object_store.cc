@@ -226,8 +226,9 @@ struct ObjectStore::State {
     return done;
   }
 
+  /// Adds the time of each piece of 8 KiB to `pieces`.
   Result<> send_over_link(Task& task, Runtime& runtime, std::string_view bytes,
-                          http::BodyWriter& out) {
+                          http::BodyWriter& out, std::vector<Instant>& pieces) {
     for (size_t size = 0; !bytes.empty(); bytes.remove_prefix(size)) {
       if (store.download_bytes_per_second == 0) return out.write(task, bytes);
       size = std::min<size_t>(bytes.size(), 8_KiB);
@@ -235,6 +236,7 @@ struct ObjectStore::State {
                         1_s * static_cast<int64_t>(size) / store.download_bytes_per_second;
       TRY(runtime.sleep_for(task, link_busy_until - world.now()));
       TRY(out.write(task, bytes.substr(0, size)));
+      pieces.push_back(world.now());
     }
     return {};
   }
@@ -268,10 +270,10 @@ struct ObjectStore::State {
     if (is_read && store.download_bytes_per_second > 0) {
       response.stream = [this, &runtime, all = std::exchange(response.body, {})](
                             Task& t, http::BodyWriter& out) {
-        const Instant began = world.now();
-        const Result<> sent = send_over_link(t, runtime, all, out);
-        if (const Duration time = world.now() - began; !sent)
-          store.shortest_abandoned = std::min(store.shortest_abandoned.value_or(time), time);
+        std::vector<Instant> pieces;
+        const Result<> sent = send_over_link(t, runtime, all, out, pieces);
+        if (!sent && pieces.size() >= 4 && world.now() - pieces[pieces.size() - 4] < 3_s)
+          ++store.abandoned_downloads;
         return sent;
       };
       return response;

@@ -48,8 +48,8 @@ class ObjectStore {
   uint64_t requests = 0;
   uint64_t received_bytes = 0;
   uint64_t refused_puts = 0;  ///< By `refuses_puts`.
-  /// The least time after which a client has left a download on the limited link.
-  std::optional<Duration> shortest_abandoned;
+  /// Those that a client has left although the limited link had brought 32 KiB in three seconds.
+  uint64_t abandoned_downloads = 0;
   /// Called for each read of a source's object.
   std::function<void(const std::string& key, std::string_view range)> on_foreign_get;
   /// Called before the change takes effect.

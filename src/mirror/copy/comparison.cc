@@ -84,6 +84,7 @@ void Comparison::begin_pass(Offset from) {
   theirs_ = {from};
   only_ours_.clear();
   only_theirs_.clear();
+  undeleted_.clear();
   ended_.clear();
   awaited_.reset();
   covered_ = plan_.end;
@@ -117,6 +118,8 @@ void Comparison::take_ours(const Item& item, bool is_common) {
   if ((!is_common || deleted_.contains(item.key)) && item.kind == Item::Kind::kValue &&
       !plan_.accepts_gap)
     note_unmatched(only_ours_, item, kNoProducer);
+  if (!is_common && item.kind == Item::Kind::kTombstone && our_tombstones_.size() < plan_.keys_max)
+    our_tombstones_.insert(item.key);
 }
 
 void Comparison::take_theirs(const Item& item, bool is_common) {
@@ -124,6 +127,7 @@ void Comparison::take_theirs(const Item& item, bool is_common) {
   if (is_common) {  // The histories are the same up to here.
     only_theirs_.clear();
     tombstones_.clear();
+    our_tombstones_.clear();
   }
   const bool is_uncopied = item.offset >= plan_.end;
   if ((item.kind == kCommit || item.kind == kAbort) && is_uncopied &&
@@ -132,6 +136,9 @@ void Comparison::take_theirs(const Item& item, bool is_common) {
     std::erase_if(only_ours_, [&](const auto& one) { return one.first.second == item.producer; });
   if (item.kind > kTombstone) return;
   only_theirs_.erase({item.key, kNoProducer});
+  undeleted_.erase({item.key, kNoProducer});
+  if (is_common && item.kind == kValue && deleted_here_.contains(item.key))
+    note_unmatched(undeleted_, item, kNoProducer);
   // A record that the copy will never have replaces nothing here.
   if (is_common || is_uncopied)
     replace_ours(item.key);
@@ -162,7 +169,7 @@ std::optional<Comparison::Finding> Comparison::end_pass() {
       if (offset >= start) first = std::min(first, offset);
     return first;
   };
-  const Offset foreign = first_of(only_theirs_);
+  const Offset foreign = std::min(first_of(only_theirs_), first_of(undeleted_));
   const Offset first = std::min(foreign, first_of(only_ours_));
   if (first == suspect_ && foreign == first) return other_records_at(first);
   if (first == suspect_)
@@ -173,8 +180,10 @@ std::optional<Comparison::Finding> Comparison::end_pass() {
                                first.value)};
   suspect_ = first < covered_ ? first : kNoOffset;
   Offset from = std::exchange(plan_.tail, std::nullopt) ? start : std::max(start, first);
-  if (from >= plan_.end && deleted_.empty() && !tombstones_.empty()) {
+  if (from >= plan_.end && deleted_.empty() && deleted_here_.empty() &&
+      !(tombstones_.empty() && our_tombstones_.empty())) {
     deleted_.swap(tombstones_);
+    deleted_here_.swap(our_tombstones_);
     from = start;
   }
   if (from >= plan_.end) return Finding{};
@@ -199,7 +208,8 @@ Result<std::optional<Comparison::Finding>> Comparison::step(Task& task) {
       theirs_.excerpt.reset();
       return fail(Errc::kBusy);
     }
-    if (at == kEnded || (at >= covered_ && only_ours_.empty() && only_theirs_.empty()))
+    if (at == kEnded ||
+        (at >= covered_ && only_ours_.empty() && only_theirs_.empty() && undeleted_.empty()))
       return end_pass();
     if (here == there) {
       if (ours_.item->key != theirs_.item->key || ours_.item->content != theirs_.item->content)

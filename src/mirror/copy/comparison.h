@@ -3,7 +3,8 @@
 // Each side compacts by itself, but removes a committed value only for a later record of its key.
 // So a value that only one side has needs such a successor. If one of the copy has none, the source
 // has removed a tombstone or an abort marker unseen, or has lost the value (I-F2). If one of the
-// source has none, the histories differ (I-F1).
+// source has none, the histories differ (I-F1). They also differ if the source keeps a value whose
+// tombstone only the copy has.
 #pragma once
 
 #include <functional>
@@ -83,12 +84,16 @@ class Comparison {
   /// expired here, so have the values. They move to `deleted_` for the passes that check this.
   std::set<uint64_t> tombstones_;
   std::set<uint64_t> deleted_;
+  /// The same for the tombstones that only the copy has.
+  std::set<uint64_t> our_tombstones_;
+  std::set<uint64_t> deleted_here_;
 
   // These belong to one pass.
   Cursor ours_;
   Cursor theirs_;
   Unmatched only_ours_;
   Unmatched only_theirs_;
+  Unmatched undeleted_;            ///< The source's last values of the keys in `deleted_here_`.
   std::set<ProducerId> ended_;     ///< Those of Plan::open of which the source has shown a marker.
   std::optional<Offset> awaited_;  ///< The source's high watermark when it was read to its end.
   Offset covered_;                 ///< Records from here on are left to the next pass.

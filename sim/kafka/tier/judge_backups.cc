@@ -145,9 +145,14 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
     history_.blame(
         violated(kWholeBackup, "the backup {} does not wait for a topic that is not tiered", id));
   for (const TierPartition& entry : backup.manifest->partitions) {
-    const Branch& own = backup.listed_in.contains(entry.key) ? *backup.listed_in.at(entry.key)
-                                                             : history_.log(entry.key);
-    if (own.end >= entry.end || !entry.is_bundled() || &own != &history_.log(entry.key)) {
+    const Branch& own = history_.log(entry.key);
+    const auto may_be_of = [&](const Branch& one) {
+      if (one.end < entry.end) return false;
+      const Result<> same = compare(entry, one, entry.unbundled_end());
+      return same || same.error().code == Errc::kNotFound;
+    };
+    if (own.end >= entry.end || !entry.is_bundled() ||
+        std::ranges::any_of(history_.branches(entry.key), may_be_of)) {
       find_branch(backup, entry);
       continue;
     }

@@ -12,6 +12,7 @@ from pathlib import Path
 from harness import install, simulated
 from harness.cluster import Elsewhere
 from harness.load import wait_until
+from wire import peek
 
 from cases import records
 
@@ -60,6 +61,16 @@ def expect_same(what: str, found: list[str], due: list[str]) -> None:
         raise RuntimeError(f"{what}: missing {list(missing)[:5]}, extra {list(extra)[:5]}")
 
 
+def last_lines(directory: Path) -> list[str]:
+    """The ends of a run's logs. CI shows twelve lines of a lane, so there are at most eight."""
+    return [
+        f"{name}: {line}"
+        for name, count in (("server.err", 2), ("copier.err", 3), ("copier.out", 3))
+        if (directory / name).exists()
+        for line in (directory / name).read_text(errors="replace").splitlines()[-count:]
+    ]
+
+
 class Run:
     def __init__(self, stack: contextlib.ExitStack, directory: Path, seed: int) -> None:
         self.stack = stack
@@ -87,12 +98,25 @@ class Run:
             if member.ended():
                 member.start()
 
-    def wait(self, holds: Callable[[], bool], what: str) -> None:
+    def wait(
+        self, holds: Callable[[], bool], what: str, state: Callable[[], str] | None = None
+    ) -> None:
+        """After a failure, `state` says what is missing."""
+
         def look() -> bool:
             self.supervise()
             return holds()
 
-        wait_until(look, RECOVERY_SECONDS, what, pause=1)
+        try:
+            wait_until(look, RECOVERY_SECONDS, what, pause=1)
+        except RuntimeError as error:
+            if state is None or self.server.ended():
+                raise
+            try:
+                found = state()
+            except (RuntimeError, OSError, subprocess.TimeoutExpired) as second:
+                found = f"the state is unknown: {second}"
+            raise RuntimeError(f"{error}; {found}") from error
 
     def start_members(self, driver: list[str]) -> None:
         brokers = self.cluster.bootstrap
@@ -126,12 +150,32 @@ class Run:
         outputs = [each.output for name, each in self.members.items() if name.startswith(group)]
         return {line for output in outputs for line in output.read_text().splitlines()}
 
+    def state_of_copies(self, copies: list[str]) -> str:
+        """The copier has skipped records if its offsets are past them, and is stuck otherwise."""
+        missing = {line.split()[1] for line in set(copies) - set(self.stored("copies", "%p %v"))}
+        places = dict(line.split(" ", 1) for line in self.stored("numbers", "%v %p %o"))
+        where = [places.get(n, f"{n} is not in numbers") for n in sorted(missing, key=int)]
+        offsets = peek.committed(self.cluster.bootstrap.split(","), "copies", "numbers", 3)
+        return f"{len(where)} numbers lack copies, at {where[:5]}; the copier committed {offsets}"
+
+    def state_of_groups(self, places: set[str]) -> str:
+        unread = {group: sorted(places - self.read_by(group)) for group in PROTOCOLS}
+        return ", ".join(f"{group} lacks {len(at)} at {at[:5]}" for group, at in unread.items())
+
     def check_records(self, numbers: list[str]) -> None:
         copies = sorted(f"{partition} {n}" for partition in range(3) for n in numbers)
-        self.wait(lambda: set(self.stored("copies", "%p %v")) >= set(copies), "all is copied")
+        self.wait(
+            lambda: set(self.stored("copies", "%p %v")) >= set(copies),
+            "all is copied",
+            lambda: self.state_of_copies(copies),
+        )
         expect_same("numbers", self.stored("numbers", "%v"), sorted(numbers))
         places = set(self.stored("numbers", "%p %o"))
-        self.wait(lambda: all(self.read_by(g) >= places for g in PROTOCOLS), "both groups read all")
+        self.wait(
+            lambda: all(self.read_by(group) >= places for group in PROTOCOLS),
+            "both groups read all",
+            lambda: self.state_of_groups(places),
+        )
         expect_same("copies", self.stored("copies", "%p %v"), copies)
 
     def check_brokers(self) -> int:

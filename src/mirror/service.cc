@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "client/security.h"
 #include "controller/mirror/decide.h"
 #include "mirror/actions.h"
 #include "mirror/copy/copier.h"
@@ -20,6 +21,20 @@ size_t count_partitions(const std::vector<const TopicRecord*>& topics) {
   size_t count = 0;
   for (const TopicRecord* topic : topics) count += topic->partitions.size();
   return count;
+}
+
+// Each login reads its token anew (KIP-368), and only shard 0 may read files.
+std::shared_ptr<const client::ClientSecurity> with_tokens_from_first_shard(
+    BrokerContext& broker, std::shared_ptr<const client::ClientSecurity> login) {
+  if (!login || !login->bearer_token) return login;
+  const auto relayed = std::make_shared<client::ClientSecurity>(*login);
+  relayed->bearer_token = [&broker, login](Task& task) -> Result<std::string> {
+    auto question = start_on_shard<Result<std::string>>(
+        broker, ShardId(0), kRequests.fiber,
+        [login](Task& t, BrokerContext&) { return login->bearer_token(t); });
+    return TRY(question.wait(task));
+  };
+  return relayed;
 }
 
 }  // namespace
@@ -41,7 +56,11 @@ Result<client::ClusterOptions> Service::read_source(Task& task, const std::strin
     auto question = start_on_shard<Result<client::ClusterOptions>>(
         broker_, ShardId(0), kRequests.fiber,
         [name](Task& t, BrokerContext& first) { return of(first).read_source(t, name); });
-    return TRY(question.wait(task));
+    Result<client::ClusterOptions> options = TRY(question.wait(task));
+    if (options)
+      options->connection.security =
+          with_tokens_from_first_shard(broker_, options->connection.security);
+    return options;
   }
   if (read_source_) return read_source_(task, name);
   return fail(Errc::kNotFound,

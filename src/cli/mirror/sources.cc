@@ -7,7 +7,6 @@
 
 #include "base/text/strings.h"
 #include "cli/client_options.h"
-#include "client/security.h"
 #include "controller/commands.h"
 
 namespace taffrail::cli {
@@ -29,13 +28,6 @@ Result<client::ClusterOptions> read_mirror_source(Task& task, Session& session,
   client::ClusterOptions options = TRY(cluster_options_of_file(task, quiet, path));
   options.on_unreachable = nullptr;
   if (!properties.contains("client.id")) options.connection.client_id = "taffrail-mirror";
-  // Only this shard may read files. A connection whose token has expired is opened anew.
-  if (auto& security = options.connection.security; security && security->bearer_token) {
-    client::ClientSecurity fixed = *security;
-    const std::string token = TRY(fixed.bearer_token(task));
-    fixed.bearer_token = [token](Task&) -> Result<std::string> { return token; };
-    security = std::make_shared<const client::ClientSecurity>(std::move(fixed));
-  }
   return options;
 }
 

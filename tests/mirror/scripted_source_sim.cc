@@ -65,6 +65,10 @@ struct ScriptedKafka {
   std::optional<Offset> loaded;
   /// If set, it counts the fetches of comparisons, and five of six are throttled.
   std::optional<int> limited_fetches;
+  /// If set, a fetch gets one batch, and a connection ends after so many fetches.
+  std::optional<int> fetches_per_connection;
+  /// Only a comparison gets the batches from this offset on, so the copy keeps catching up.
+  Offset held_from = Offset(INT64_MAX);
 
   ApiVersionsResponse answer(const ApiVersionsRequest&) const {
     return {.api_keys = {
@@ -126,11 +130,12 @@ struct ScriptedKafka {
       int64_t space = std::min<int64_t>(left, asked.partition_max_bytes);
       if (loaded && request.isolation_level == IsolationLevel::kReadCommitted)
         space = std::exchange(*loaded, asked.fetch_offset) == asked.fetch_offset ? 1 : 0;
+      if (fetches_per_connection) space = 1;
       for (const Slice& batch : log.batches) {
         if (part.error_code != ErrorCode::kNone || space <= 0) break;
-        if (const auto view = BatchView::of(batch);
-            view && view->last_offset() < asked.fetch_offset)
-          continue;
+        const auto view = BatchView::of(batch);
+        if (view && view->last_offset() < asked.fetch_offset) continue;
+        if (view && view->base_offset() >= held_from && request.min_bytes > 0) break;
         const int64_t whole = std::ssize(batch);
         const int64_t size = left == request.max_bytes ? whole : std::min(whole, space);
         part.records.add(batch.sub(0, size));
@@ -161,9 +166,12 @@ struct ScriptedKafka {
     return bytes;
   }
   Result<> serve(Task& task, Connection& peer) {
-    for (;;) {
+    for (int fetches = 0;;) {
       const Slice size = TRY(read(task, peer, 4));
       const auto frame = TRY(decode_request_header(TRY(read(task, peer, ByteReader(size).u32()))));
+      if (fetches_per_connection && ApiKey{frame.header.request_api_key} == ApiKey::kFetch &&
+          ++fetches > *fetches_per_connection)
+        return {};
       const auto response =
           TRY(respond<ApiVersionsRequest, MetadataRequest, ListOffsetsRequest,
                       OffsetForLeaderEpochRequest, FetchRequest, DescribeConfigsRequest>(frame));
@@ -227,6 +235,24 @@ class ScriptedSource : public testing::Test {
     log().add(2);
     follow();
     ASSERT_EQ(after(0_s).end, Offset(4));
+  }
+  /// The copy has "a" and "b". It has compared them, and has crossed one gap of two. The source has
+  /// replaced "a" by its last record.
+  void catch_up_halfway() {
+    log().put("a");
+    log().put("b");
+    follow();
+    log().batches.erase(log().batches.begin());
+    for (const char* key : {"c", "a"}) {
+      log().end += 1;
+      log().put(key);
+    }
+    kafka.held_from = Offset(4);
+    ASSERT_EQ(after(3_s).end, Offset(4));
+  }
+  void release_the_rest() {
+    kafka.held_from = Offset(INT64_MAX);
+    restart_source();
   }
   const TopicRecord& topic() {
     return *sites.west.newest_controller()->image().find_topic(std::string_view("t"));
@@ -435,6 +461,63 @@ TEST_F(ScriptedSource, AComparisonGoesOnAfterThrottledFetches) {
   log().end += 10;
   log().add(1);
   expect_at(15);
+}
+
+TEST_F(ScriptedSource, AFirstCopyCrossesGapsAlthoughConnectionsEnd) {
+  for (int key = 0; key < 60; ++key) {
+    log().end += 1;
+    log().put(std::to_string(key));
+  }
+  kafka.fetches_per_connection = 10;
+  follow();
+  expect_at(120);
+}
+
+TEST_F(ScriptedSource, AComparisonResumesAfterAReconnection) {
+  for (int key = 0; key < 40; ++key) log().put(std::to_string(key));
+  follow();
+  kafka.fetches_per_connection = 10;
+  log().batches.erase(log().batches.begin());
+  for (int key = 0; key < 20; ++key) {
+    log().end += 1;
+    log().put(std::to_string(key));
+  }
+  expect_at(80);
+}
+
+TEST_F(ScriptedSource, AResumedComparisonFindsAMissedTombstone) {
+  for (int key = 0; key < 40; ++key) log().put(std::to_string(key));
+  follow();
+  kafka.fetches_per_connection = 10;
+  log().batches.erase(log().batches.begin() + 20);
+  log().end += 1;
+  log().put("later");
+  expect_at(40, MirrorStop::kMissedTombstones);
+}
+
+TEST_F(ScriptedSource, ComparesAgainAfterALongBreak) {
+  catch_up_halfway();
+  world.kill(host);
+  world.run_for(30_s);
+  log().batches.erase(log().batches.begin());
+  release_the_rest();
+  expect_at(4, MirrorStop::kMissedTombstones);
+}
+
+TEST_F(ScriptedSource, ComparesAgainWithAnotherLeader) {
+  catch_up_halfway();
+  log().batches.erase(log().batches.begin());
+  log().elect();
+  release_the_rest();
+  expect_at(4, MirrorStop::kMissedTombstones);
+}
+
+TEST_F(ScriptedSource, ComparesAgainIfOlderDisksLackASuccessor) {
+  catch_up_halfway();
+  log().drop_last();
+  log().put("d");
+  release_the_rest();
+  expect_at(4, MirrorStop::kMissedTombstones);
 }
 
 TEST_F(ScriptedSource, AnUnknownEpochProvesNothing) {

@@ -35,6 +35,7 @@ class BrokerSource final : public RecordSource {
   Result<std::vector<FetchedRecords>> fetch(Task& task, ByteCount max, Duration wait) override;
   Result<LogExcerpt> read_stable(Task& task, const ReadPosition& at, ByteCount max) override;
   ByteCount efficient_size() const override;
+  bool is_open() const override { return connection_->is_open(); }
   void close(Task& task) override { connection_->close(task); }
 
  private:

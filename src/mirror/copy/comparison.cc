@@ -55,7 +55,7 @@ Result<bool> Comparison::Cursor::fill(Task& task, const Read& read, bool& may_re
       if (!record || !*record)
         walk.reset();
       else if ((*record)->offset >= next)
-        item = item_of(**record);
+        next = item.emplace(item_of(**record)).offset + 1;
     } else if (batch) {
       next = std::exchange(batch, std::nullopt)->next_offset();
     } else if (excerpt && !excerpt->batches.empty()) {
@@ -77,6 +77,21 @@ Result<bool> Comparison::Cursor::fill(Task& task, const Read& read, bool& may_re
 Comparison::Comparison(Plan plan, Read copy, Read source)
     : plan_(std::move(plan)), read_copy_(std::move(copy)), read_source_(std::move(source)) {
   begin_pass(std::max(plan_.start, plan_.tail.value_or(plan_.start)));
+}
+
+void Comparison::suspend() {
+  read_copy_ = read_source_ = nullptr;
+  for (Cursor* cursor : {&ours_, &theirs_}) {
+    cursor->walk.reset();
+    cursor->batch.reset();
+    cursor->bytes = {};
+    if (cursor->excerpt) cursor->excerpt->batches.clear();
+  }
+}
+
+void Comparison::resume(Read copy, Read source) {
+  read_copy_ = std::move(copy);
+  read_source_ = std::move(source);
 }
 
 void Comparison::begin_pass(Offset from) {

@@ -34,9 +34,14 @@ class Comparison {
   using Read = std::function<Result<LogExcerpt>(Task&, Offset)>;
 
   Comparison(Plan plan, Read copy, Read source);
-  /// Reads each log at most once. Returns nothing until it is done. Always pass the same task.
+  /// Reads each log at most once. Returns nothing until it is done. Pass the same task until
+  /// suspend().
   /// Errors: kBusy and those of the reads, after which it can go on; kCorrupt; kCancelled.
   Result<std::optional<Finding>> step(Task& task);
+  /// Lets go of the reads, the task and all batches, and keeps its place.
+  void suspend();
+  /// The source must have the history that it had, as far as that was read.
+  void resume(Read copy, Read source);
   /// It reads the whole log, and may hold much memory.
   bool is_long() const { return !plan_.tail; }
   Offset end() const { return plan_.end; }

@@ -15,8 +15,10 @@ namespace {
 
 const NoteKind kNoteCopyVerified("mirror.verify");
 const NoteKind kNoteCopyCompared("mirror.compare");
+const NoteKind kNoteCopyResumed("mirror.resume");
 
 constexpr Duration kBusyReadTime = 30_s;
+constexpr const char* kBeingCompared = "its records are being compared with the source's";
 
 // A new partition waits behind a long poll, but the source looks at all partitions for each poll.
 Duration long_poll_for(size_t partitions) {
@@ -164,11 +166,24 @@ void Fetcher::remove(PartitionCopy& copy) {
 void Fetcher::give_back(CopyPtr copy, const std::string& why) {
   if (copy->fetcher != this) return;
   remove(*copy);
+  copy->interruption.reset();
   owner_.take_back(copy, why);
 }
 
 void Fetcher::give_back_all(const std::string& why) {
-  while (!copies_.empty()) give_back(copies_.begin()->second, why);
+  while (!copies_.empty()) {
+    const CopyPtr copy = copies_.begin()->second;
+    const auto found = comparisons_.find(copy->at.key);
+    const bool is_running = found != comparisons_.end() && found->second == long_comparison_.lock();
+    if (is_running) found->second->suspend();
+    // An earlier interruption lasts until the source has answered about the partition.
+    if (!copy->interruption && (is_running || copy->has_common_tail || copy->may_cross_gaps))
+      copy->interruption = {
+          copy->at.leader_epoch, std::max(heard_, paced_at_) + Interruption::kTimeMax,
+          copy->has_common_tail, copy->may_cross_gaps, is_running ? found->second : nullptr};
+    remove(*copy);
+    owner_.take_back(copy, why);
+  }
 }
 
 std::optional<Instant> Fetcher::level_at(const PartitionCopy& copy) const {
@@ -270,7 +285,13 @@ Result<> Fetcher::step(Task& task) {
   const Instant earliest_next = runtime_.now() + std::min(wait, 20_ms);
   const ByteCount bytes = TRY(fetch(task, wait));
   // A source that answers at once with nothing must not make this loop spin.
-  return bytes == 0 ? runtime_.sleep_until(task, earliest_next) : owner_.pace(task, bytes);
+  return bytes == 0 ? runtime_.sleep_until(task, earliest_next) : pace(task, bytes);
+}
+
+Result<> Fetcher::pace(Task& task, ByteCount bytes) {
+  TRY(owner_.pace(task, bytes));
+  paced_at_ = runtime_.now();
+  return {};
 }
 
 Result<> Fetcher::verify(Task& task, std::vector<Check> checks) {
@@ -284,7 +305,10 @@ Result<> Fetcher::verify(Task& task, std::vector<Check> checks) {
   std::vector<CopiedTail> tails;
   for (const Check& check : checks) tails.push_back(*check.tail);
   const ByteCount max = TRY(memory_.reserve(task, std::min(4_MiB, memory_.fetch_max())));
-  const auto verdicts = source_->verify(task, tails, max);
+  const auto verdicts = [&]() -> Result<std::vector<TailVerdict>> {
+    TRY(find_witnesses(task, checks, max));
+    return source_->verify(task, tails, max);
+  }();
   memory_.release(max);
   if (!verdicts) return std::unexpected(verdicts.error());
   heard_ = runtime_.now();
@@ -294,6 +318,23 @@ Result<> Fetcher::verify(Task& task, std::vector<Check> checks) {
                             conclude(one, check, heard_ + 2_s);
                             return {};
                           });
+}
+
+Result<> Fetcher::find_witnesses(Task& task, std::vector<Check>& checks, ByteCount max) {
+  std::vector<CopiedTail> tails;
+  std::vector<std::pair<Check*, uint32_t>> asked;
+  for (Check& check : checks) {
+    const PartitionCopy& copy = *check.copy;
+    if (!copy.interruption || !copy.witness) continue;
+    tails.push_back({.at = copy.at, .batch_end = copy.witness->end});
+    tails.back().at.offset = copy.witness->end;
+    asked.emplace_back(&check, copy.witness->crc);
+  }
+  if (tails.empty()) return {};
+  const std::vector<TailVerdict> verdicts = TRY(source_->verify(task, tails, max));
+  for (size_t i = 0; i < asked.size(); ++i)
+    asked[i].first->has_witness = verdicts[i].last_crc == asked[i].second;
+  return {};
 }
 
 void Fetcher::read_tail(Task& task, Check& check) {
@@ -322,6 +363,38 @@ void Fetcher::read_tail(Task& task, Check& check) {
   if (is_original) tail.batch_crc = (*last)->crc;
 }
 
+bool Fetcher::resume(const Check& check, const Partition& partition) {
+  PartitionCopy& copy = *check.copy;
+  const std::optional<Interruption> earlier = std::exchange(copy.interruption, std::nullopt);
+  if (!earlier) return false;
+  const bool has_same_leader =
+      earlier->leader_epoch >= 0 && earlier->leader_epoch == copy.at.leader_epoch;
+  const bool is_soon = heard_ <= earlier->expires;
+  const bool has_same_records = copy.witness ? check.has_witness : !earlier->comparison;
+  if (!has_same_leader || !is_soon || !has_same_records) {
+    copy.witness.reset();
+    return false;
+  }
+  runtime_.note(kNoteCopyResumed, [&](Note& note) {
+    note.says("keeps its {} of {} across a reconnection in leader epoch {}",
+              earlier->comparison ? "running comparison" : "proof", copy.at.key.text(),
+              copy.at.leader_epoch)
+        .about(subject::log(copy.at.key.text()));
+  });
+  copy.may_cross_gaps = earlier->may_cross_gaps;
+  copy.has_common_tail =
+      earlier->has_common_tail && copy.witness && copy.witness->end >= partition.view().log_end;
+  if (!earlier->comparison) return false;
+  // Only one comparison holds keys. The other one began at the reconnection, and begins again.
+  std::erase_if(comparisons_,
+                [this](const auto& one) { return one.second == long_comparison_.lock(); });
+  auto [ours, theirs] = reads_of(check.copy, partition.view(), std::nullopt);
+  earlier->comparison->resume(std::move(ours), std::move(theirs));
+  long_comparison_ = comparisons_[copy.at.key] = earlier->comparison;
+  copy.trouble = kBeingCompared;
+  return true;
+}
+
 void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
   PartitionCopy& copy = *check.copy;
   const TailVerdict& verdict = check.verdict;
@@ -332,6 +405,7 @@ void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
     copy.set_stop(broker_, MirrorStop::kDiverged, verdict.divergence);
     return give_back(check.copy, verdict.divergence);
   }
+  if (resume(check, *partition)) return;
   // I-F1: a source that got older disks back repeats its epochs, so only a record is proof.
   const Offset end = check.tail->at.offset;
   const Offset start = std::max(verdict.start, first_comparable(*partition));
@@ -379,6 +453,15 @@ void Fetcher::begin_comparison(const CopyPtr& copy, Offset start, std::optional<
   plan.keys_max = drawn_limit<size_t>(runtime_, "mirror.piece_small", memory_.fetch_max() / 64, 8);
   for (const Partition::ProducerView& producer : partition.producers())
     if (producer.open != kNoOffset) plan.open[producer.id] = producer.open;
+  auto [ours, theirs] = reads_of(copy, view, tail);
+  comparisons_[copy->at.key] =
+      std::make_shared<Comparison>(std::move(plan), std::move(ours), std::move(theirs));
+  copy->trouble = kBeingCompared;
+}
+
+std::pair<Comparison::Read, Comparison::Read> Fetcher::reads_of(const CopyPtr& copy,
+                                                                const ReadView& view,
+                                                                std::optional<Offset> tail) {
   const auto size_at = [this, tail](Offset from) {
     return from == tail ? 1 : std::min(1_MiB, owner_.size_max(false));
   };
@@ -390,13 +473,17 @@ void Fetcher::begin_comparison(const CopyPtr& copy, Offset start, std::optional<
     at.offset = from;
     LogExcerpt read = TRY(source_->read_stable(task, at, size_at(from)));
     heard_ = runtime_.now();
-    for (const Slice& batch : read.batches) compared_bytes_ += batch.size();
+    for (const Slice& bytes : read.batches) {
+      compared_bytes_ += bytes.size();
+      const auto batch = BatchView::of(bytes);
+      if (batch->record_count() > 0 &&
+          (!copy->witness || batch->next_offset() >= copy->witness->end))
+        copy->witness = {batch->next_offset(), batch->crc()};
+    }
     if (read.end >= view.last_stable) return read;
     return stable_only_until(read.end);
   };
-  comparisons_[copy->at.key] = std::make_shared<Comparison>(
-      std::move(plan), with_bounded_wait(runtime_, ours), with_bounded_wait(runtime_, theirs));
-  copy->trouble = "its records are being compared with the source's";
+  return {with_bounded_wait(runtime_, ours), with_bounded_wait(runtime_, theirs)};
 }
 
 Result<bool> Fetcher::compare(Task& task) {
@@ -409,6 +496,7 @@ Result<bool> Fetcher::compare(Task& task) {
   bool has_moved = false;
   for (auto& [copy, comparison] : due) {
     const auto found = comparison->step(task);
+    if (!found && !source_->is_open()) return std::unexpected(found.error());
     if (!found && found.error().code == Errc::kBusy) continue;
     has_moved = true;
     if (!found) give_back(copy, found.error().message);
@@ -427,11 +515,11 @@ Result<bool> Fetcher::compare(Task& task) {
       continue;
     }
     copy->has_common_tail = true;
-    copy->may_cross_gaps = comparison->is_long();
+    if (comparison->is_long()) copy->may_cross_gaps = true;
     if (comparison->is_long()) copy->checked_end = comparison->end();
     copy->trouble.clear();
   }
-  if (compared_bytes_ > 0) TRY(owner_.pace(task, std::exchange(compared_bytes_, 0)));
+  if (compared_bytes_ > 0) TRY(pace(task, std::exchange(compared_bytes_, 0)));
   return has_moved;
 }
 
@@ -510,6 +598,7 @@ void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched, I
     if (fault) break;
   }
   if (end >= fetched.end) copy->level = {fetched.start, std::min(fetched.stable, fetched.end)};
+  if (copy->witness && copy->witness->end < end) copy->witness.reset();
   if (end > fetched.from) {
     copy->failures = 0;
     copy->trouble.clear();

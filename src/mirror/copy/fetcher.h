@@ -15,6 +15,30 @@ namespace taffrail::mirror {
 
 class Fetcher;
 
+/// A batch whose presence shows that the source has the same history up to there.
+struct Witness {
+  Offset end;
+  uint32_t crc = 0;
+};
+
+/// What a copy had proven when its connection ended. The next connection takes it over only if it
+/// has the same source in all that the proof depends on (I-F1, I-F2):
+///
+///   - It leads in the same epoch, because another replica may have removed other tombstones.
+///   - It answers before `expires`, because nobody reads delete.retention.ms meanwhile. An open
+///     connection may be silent for longer.
+///   - It still has the last copied batch and PartitionCopy::witness, so older disks have taken
+///     away no record that was compared, or was found to replace a value.
+struct Interruption {
+  static constexpr Duration kTimeMax = 10_s;
+
+  int32_t leader_epoch = -1;
+  Instant expires = {};
+  bool has_common_tail = false;
+  bool may_cross_gaps = false;
+  std::shared_ptr<Comparison> comparison = {};  ///< The long one that was running.
+};
+
 /// A following partition under one leadership here, until it is paused, resumed or stopped.
 struct PartitionCopy {
   ReadPosition at = {};
@@ -27,8 +51,11 @@ struct PartitionCopy {
   Fetcher* fetcher = nullptr;  ///< Null while the source's leader is sought.
   bool is_verified = false;
   bool has_common_tail = false;  ///< A Comparison has stood in for the last batch.
-  /// It was empty or compared, and has been catching up without a break since.
+  /// It was empty or compared, and has been catching up since.
   bool may_cross_gaps = false;
+  /// The highest batch of the source that a Comparison has read, until the copy has passed it.
+  std::optional<Witness> witness = {};
+  std::optional<Interruption> interruption = {};
   std::set<Offset> doubted = {};  ///< The abort markers that last called for a Comparison.
   Offset checked_end = {};        ///< No open transaction has had its marker given up below this.
   /// The source's start and last stable offset when the log had all its records.
@@ -69,6 +96,7 @@ class Fetcher {
   void remove(PartitionCopy& copy);
   /// Returns once it has no partition. Errors: those of `source`; kCancelled.
   Result<> run(Task& task, RecordSource& source);
+  /// Call it once the connection has ended or failed. The copies keep an Interruption.
   void give_back_all(const std::string& why);
 
   /// When the source last answered.
@@ -82,6 +110,7 @@ class Fetcher {
     std::optional<CopiedTail> tail = {};
     TailVerdict verdict = {};
     std::optional<BatchHeader> last = {};  ///< The batch at the log's end, compacted or not.
+    bool has_witness = false;              ///< The source still has PartitionCopy::witness.
   };
   /// The partition, if the copy is still this fetcher's and has a ticket. Otherwise the copy rests.
   Partition* find_ready(PartitionCopy& copy);
@@ -94,12 +123,20 @@ class Fetcher {
 
   Result<> step(Task& task);
   Result<> verify(Task& task, std::vector<Check> checks);
+  Result<> find_witnesses(Task& task, std::vector<Check>& checks, ByteCount max);
   void read_tail(Task& task, Check& check);
+  /// Takes the copy's Interruption over, or discards it. Returns whether a comparison goes on.
+  bool resume(const Check& check, const Partition& partition);
   void conclude(Task& task, const Check& check, Instant deadline);
   /// The copy rests until compare() has ended this.
   void begin_comparison(const CopyPtr& copy, Offset start, std::optional<Offset> tail);
-  /// Takes a step in some comparisons. Returns whether any has moved. Errors: kCancelled.
+  /// The reads of the copy and of the source.
+  std::pair<Comparison::Read, Comparison::Read> reads_of(const CopyPtr& copy, const ReadView& view,
+                                                         std::optional<Offset> tail);
+  /// Takes a step in some comparisons. Returns whether any has moved. Errors: kCancelled; that of a
+  /// read which has ended the connection.
   Result<bool> compare(Task& task);
+  Result<> pace(Task& task, ByteCount bytes);
   Result<ByteCount> fetch(Task& task, Duration wait);
   void append(Task& task, const CopyPtr& copy, FetchedRecords& fetched, Instant asked);
 
@@ -116,6 +153,7 @@ class Fetcher {
   Duration rest_time_ = 1_ms;
   ByteCount size_ = 0;  ///< For the next fetch.
   Instant heard_;
+  Instant paced_at_;    ///< When the last wait for the mirror's rate ended.
   Instant fetched_at_;  ///< The time of the last response that has been taken in completely.
   WaitQueue added_;
 };

@@ -60,6 +60,7 @@ void SourceFollower::put(PartitionCopy copy) {
   }
   copy.fetcher = nullptr;
   copy.is_verified = copy.has_common_tail = copy.may_cross_gaps = false;
+  if (!copy.interruption) copy.witness.reset();
   copy.level.reset();
   slot = std::make_shared<PartitionCopy>(std::move(copy));
   seek_soon(*slot);
@@ -202,6 +203,9 @@ void SourceFollower::suspect(Sought& sought, MirrorStop reason, std::string text
 void SourceFollower::conclude(const Sought& sought) {
   PartitionCopy& copy = *sought.copy;
   if (!has(sought.copy) || copy.fetcher != nullptr) return;
+  // A comparison that cannot go on any more need not hold its keys.
+  if (copy.interruption && runtime_.now() > copy.interruption->expires)
+    copy.interruption->comparison.reset();
   if (sought.is_settled || sought.reason == MirrorStop::kNone)
     copy.suspected_since.reset();
   else if (!copy.suspected_since)

@@ -81,6 +81,8 @@ class RecordSource {
   virtual Result<LogExcerpt> read_stable(Task& task, const ReadPosition& at, ByteCount max) = 0;
   /// The size beyond which a larger fetch would hardly raise the rate.
   virtual ByteCount efficient_size() const = 0;
+  /// False for good once the connection has ended.
+  virtual bool is_open() const = 0;
   virtual void close(Task& task) = 0;
 };
 

@@ -229,6 +229,7 @@ constexpr LeastRate kLeastRates[] = {
     {"commit markers given up at a source", 400, Among::kMirrors},
     {"stops for missed tombstones", 60, Among::kMirrors},
     {"jobs kept across a gap", 60, Among::kMirrors},
+    {"jobs taken at a copy without membership", 60, Among::kMirrors},
     {"consumers moved with their topic", 80, Among::kMirrors},
     {"deletions of groups mirrored", 80, Among::kMirrors},
     {"mistakes with mirrors", 60, Among::kMirrors},

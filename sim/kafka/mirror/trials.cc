@@ -250,12 +250,45 @@ Result<> Trial::work(Site site, const std::string& group, std::set<Offset>& jobs
   return done;
 }
 
-// One queue of the copy has finished all records, and a second one opens just before a gap.
+// One queue of the copy has finished all records, and a second one opens just before a gap. A third
+// is copied from the source, and a final round must not undo the work of a worker that is no
+// member.
 Result<> Trial::keep_jobs() {
+  const std::string taken = name_ + "-taken";
+  std::set<Offset> accepted;
+  const auto take_as_no_member = [&]() -> Result<> {
+    TRY(c_.at(to_).refresh(c_.task, {at(to_).topic}, soon()));
+    client::ShareConsumer worker(c_.at(to_),
+                                 {.group = taken, .topics = {}, .request_timeout = 2_s});
+    const auto jobs = worker.take(c_.task, {at(to_)}, 10, c_.in(300_ms));
+    std::set<Offset> offsets;
+    for (const client::SharedRecords& some : jobs.value_or(std::vector<client::SharedRecords>()))
+      for (const client::ConsumedRecord& record : some.records) {
+        if (accepted.contains(record.offset))
+          object(violated("I-F5 offsets", "a copy delivers the accepted job at offset {} again",
+                          record.offset.value)
+                     .about(subject::group(taken)));
+        if (worker.acknowledge(some, record.offset, client::AcknowledgeType::kAccept))
+          offsets.insert(record.offset);
+      }
+    const auto results = worker.commit(c_.task, soon());
+    if (results && results->contains(at(to_)) && results->at(at(to_))) accepted.merge(offsets);
+    worker.close(c_.task);
+    return require(jobs && !jobs->empty());
+  };
   vary_mirror(/*may_disguise=*/true);
   TRY(create_source({{"cleanup.policy", is_variant_ ? "compact,delete" : "delete"},
                      {"taffrail.share.retain", "true"}}));
+  TRY(open_queue(at_, taken, Offset(0)));
   TRY(add_own());
+  for (int attempt = 0; attempt < 4 && !take_as_no_member(); ++attempt) TRY(c_.sleep(200_ms));
+  if (!accepted.empty()) {
+    (void)admin::ask_about_mirrors(c_.task, c_.at(to_), {MirrorRequest::Action::kFinalRound, name_},
+                                   soon());
+    (void)take_as_no_member();
+    ++history_.reached["jobs taken at a copy without membership"];
+  }
+  TRY(open_queue(to_, taken, log(to_).end));
   TRY(open_queue(to_, name_ + "-done", log(to_).end));
   TRY(pause_own());
   TRY(write_keys("de"));

@@ -186,7 +186,7 @@ void SharePiece::acquire_in(Task& task, ShareItem& item, queue::FetchLimits& lef
     return queues.acquire(task, member_.group, member_.owner, here);
   });
   item.was_watched = item.asks_again = false;
-  // The partition is loading its records from the bucket, which is no error for the client.
+  // The partition waits for its bucket or for the coordinator, which is no error for the client.
   if (!delivery && delivery.error().what == QueueFault::kTimedOut && !task.cancelled())
     return void(item.asks_again = true);
   if (!delivery) return refuse_share_fetch(item, std::move(delivery.error()));

@@ -250,8 +250,8 @@ void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
       queues.complete(one.topic, one.partition, start, one.offset);
     else
       queues.open(one.topic, one.partition, start, one.offset);
-    // Declaring a queue at the second site does not end the copying of its start.
-    if (one.mode != QueueReset::Mode::kComplete)
+    // Declaring a queue at the second site does not end the copying of its start. Using it does.
+    if (one.mode != QueueReset::Mode::kComplete || one.mirror_since > 0)
       queues.set_mirror_mark(one.topic.id, context_.topics.following(one.topic.id).since,
                              one.mirror_round);
   }

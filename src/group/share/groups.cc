@@ -46,6 +46,11 @@ MirrorMark mirror_mark_of(const ShareGroup* group, const TopicId& topic) {
   return {known.mirror_since, known.mirror_round};
 }
 
+bool keeps_queue(const ShareGroup* group, const PartitionKey& key) {
+  return group != nullptr && group->queues().topics().contains(key.topic) &&
+         group->queues().topics().at(key.topic).keeps(key.partition);
+}
+
 /// Whether the group has no members, and only queues whose starts a mirror may replace.
 bool is_only_a_copy(const ShareGroup* group, const Topics& topics) {
   if (group == nullptr) return true;
@@ -171,6 +176,14 @@ Effects ShareGroups::reset(const Call& call, const std::string& group,
       if (mirror_mark_of(find(group), topic).since == copy.since) return drop(call, group, {topic});
       return only_answer(call, group, OffsetsReply{});
     }
+  }
+  // A period without a round reports that a worker here uses the queue. That opens no queue.
+  if (!resets.empty() && resets.front().mirror_since > 0 && resets.front().mirror_round == 0) {
+    const QueueReset& used = resets.front();
+    const MirrorMark stored = mirror_mark_of(find(group), used.topic.id);
+    if ((stored.since >= used.mirror_since && stored.round == 0) ||
+        !keeps_queue(find(group), {used.topic.id, used.partition}))
+      return only_answer(call, group, OffsetsReply{});
   }
   const bool purges = !resets.empty() && resets.front().mode == QueueReset::Mode::kPurge;
   ErrorCode error = check_change(group, /*creates=*/!purges);

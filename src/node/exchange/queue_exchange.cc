@@ -107,6 +107,14 @@ Result<> QueueExchange::take_census(Task& task, TopicId coordinators, int32_t co
   return {};
 }
 
+Result<> QueueExchange::report_use(Task& task, const QueueUse& use) {
+  std::vector<Request> asked;
+  asked.push_back({use.coordinator, {0, use}, {}});
+  const auto verdicts = TRY(await_verdicts(task, std::move(asked), kQueueQuestionTimeout));
+  if (verdicts[0].kind == QueueVerdict::Kind::kCommitted) return {};
+  return fail(Errc::kUnavailable, verdicts[0].why);
+}
+
 void QueueExchange::prepare(Request& request) {
   if (!request.sent) return;
   if (auto* order = std::get_if<QueueOrderMessage>(&request.message.body)) {
@@ -176,6 +184,11 @@ void QueueExchange::serve(std::vector<Received> round) {
       if (!serving_.insert(asker).second) continue;
       broker_.run("queue/dead-letters", [this, asker, own = *letters](Task& task) {
         answer(asker, append_dead_letters(task, broker_, own));
+      });
+    } else if (const auto* use = std::get_if<QueueUse>(&message.body)) {
+      if (!serving_.insert(asker).second) continue;
+      broker_.run("queue/use", [this, asker, own = *use](Task& task) {
+        answer(asker, mark_queue_used(task, broker_, own));
       });
     } else {
       on_reply(std::move(message));

@@ -1,6 +1,6 @@
 // Carries node/exchange/queue_messages.h between this shard and the leaders of partitions
 // (node/exchange/exchange.h): the orders and questions of share groups' coordinators, and the dead
-// letters and censuses of queues.
+// letters, censuses and uses of queues.
 #pragma once
 
 #include <functional>
@@ -44,6 +44,8 @@ class QueueExchange final : public Exchange<QueueEnvelope, QueueWaiter>, public 
   /// QueueHost::take_census(), among the `count` partitions of the coordinators' topic.
   Result<> take_census(Task& task, TopicId coordinators, int32_t count, PartitionKey partition,
                        const std::vector<uint64_t>& groups);
+  /// QueueHost::report_use().
+  Result<> report_use(Task& task, const QueueUse& use);
 
  private:
   using Asker = std::pair<Address, uint64_t>;  ///< With the ticket.

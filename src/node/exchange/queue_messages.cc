@@ -16,6 +16,7 @@ enum class QueueMessageKind : uint8_t {
   kVerdict = 4,
   kReport = 5,
   kCensus = 6,
+  kUse = 7,
 };
 enum class QueueOrderVerb : uint8_t { kReset = 0, kDrop = 1, kAdopt = 2 };
 
@@ -73,6 +74,14 @@ void write_queue_body(ByteWriter& out, const QueueCensus& census) {
   write_key(out, census.partition);
   out.u32(static_cast<uint32_t>(census.groups.size()));
   for (const uint64_t group : census.groups) out.u64(group);
+}
+
+void write_queue_body(ByteWriter& out, const QueueUse& use) {
+  out.u8(static_cast<uint8_t>(QueueMessageKind::kUse));
+  write_key(out, use.coordinator);
+  write_key(out, use.partition);
+  out.sized(use.group);
+  out.i64(use.mirror_since);
 }
 
 // Each of these fails `in` if a field is out of its range.
@@ -144,6 +153,14 @@ void read_queue_body(ByteReader& in, QueueCensus& census) {
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) census.groups.push_back(in.u64());
 }
 
+void read_queue_body(ByteReader& in, QueueUse& use) {
+  use.coordinator = read_key(in);
+  use.partition = read_key(in);
+  use.group = read_queue_text(in, group::kShareGroupIdMax);
+  use.mirror_since = in.i64();
+  if (use.mirror_since <= 0) in.fail();
+}
+
 void read_queue_message(ByteReader& in, QueueMessage& message) {
   message.ticket = in.u64();
   switch (static_cast<QueueMessageKind>(in.u8())) {
@@ -159,6 +176,8 @@ void read_queue_message(ByteReader& in, QueueMessage& message) {
       return read_queue_body(in, message.body.emplace<group::QueueReport>());
     case QueueMessageKind::kCensus:
       return read_queue_body(in, message.body.emplace<QueueCensus>());
+    case QueueMessageKind::kUse:
+      return read_queue_body(in, message.body.emplace<QueueUse>());
   }
   in.fail();
 }

@@ -45,8 +45,17 @@ struct QueueCensus {
   std::vector<uint64_t> groups;  ///< queue::group_hash() of the groups whose queues it has.
 };
 
-/// The reply to an order, dead letters or a census, or to a question that this replica cannot
-/// answer.
+/// A partition's leader tells a coordinator that a worker fetches from its queue in a copy. The
+/// verdict is kCommitted once the queue is marked as in use, and no order for it is on its way.
+struct QueueUse {
+  PartitionKey coordinator;
+  PartitionKey partition;
+  std::string group;
+  int64_t mirror_since = 0;  ///< TopicMirror::since.
+};
+
+/// The reply to an order, dead letters, a census or a use, or to a question that this replica
+/// cannot answer.
 struct QueueVerdict {
   enum class Kind : uint8_t {
     kCommitted = 0,
@@ -60,7 +69,7 @@ struct QueueVerdict {
 struct QueueMessage {
   uint64_t ticket = 0;
   std::variant<QueueOrderMessage, QueueQuestion, DeadLettersMessage, QueueVerdict,
-               group::QueueReport, QueueCensus>
+               group::QueueReport, QueueCensus, QueueUse>
       body;
 };
 

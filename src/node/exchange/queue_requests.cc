@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "api/routing/coordinators.h"
 #include "api/topic_checks.h"
 #include "base/internal_topics.h"
 #include "coordinator/kinds.h"
@@ -211,6 +212,28 @@ std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
   }
   // A deposed coordinator may have missed a group.
   return service->confirm(task, broker.runtime().now() + 1_s) ? verdicts : for_all(not_ready);
+}
+
+QueueVerdict mark_queue_used(Task& task, BrokerContext& broker, const QueueUse& use) {
+  const QueueVerdict not_ready{QueueVerdict::Kind::kRetry, "its coordinator is not ready"};
+  const auto find = [&] { return broker.coordinators().find<group::Service>(use.coordinator); };
+  const TopicRecord* topic = broker.controller().image().find_topic(use.partition.topic);
+  if (find() == nullptr || topic == nullptr || topic->mirror.since < use.mirror_since)
+    return not_ready;
+  const std::vector<group::QueueReset> mark{
+      {.topic = {topic->id, topic->name, static_cast<int32_t>(topic->partitions.size())},
+       .partition = use.partition.partition,
+       .mode = group::QueueReset::Mode::kComplete,
+       .mirror_since = use.mirror_since}};
+  const Result<group::Answer> answer =
+      handlers::ask_coordinator(*find(), &group::Service::reset_queues, int16_t{0}, use.group, mark)
+          ->take(task, broker.runtime().now() + kQueueCommitTimeout);
+  if (!answer || group::error_in(*answer) != protocol::ErrorCode::kNone) return not_ready;
+  // A deposed coordinator may have a mark that its successor has removed.
+  if (find() == nullptr || find()->coordinator() == nullptr ||
+      !find()->confirm(task, broker.runtime().now() + 1_s))
+    return not_ready;
+  return {QueueVerdict::Kind::kCommitted};
 }
 
 }  // namespace taffrail

@@ -30,4 +30,6 @@ std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
                                           const PartitionKey& coordinator,
                                           std::span<const QueueCensus> censuses);
 
+QueueVerdict mark_queue_used(Task& task, BrokerContext& broker, const QueueUse& use);
+
 }  // namespace taffrail

@@ -2,8 +2,10 @@
 
 #include <fmt/core.h>
 
+#include "api/routing/on_groups.h"
 #include "base/internal_topics.h"
 #include "controller/configs/config_layers.h"
+#include "controller/configs/features.h"
 #include "controller/configs/group_configs.h"
 #include "partition/queues/queues.h"
 #include "runtime/log.h"
@@ -91,6 +93,16 @@ Result<> ShardQueues::take_census(Task& task, PartitionKey partition,
     return fail(Errc::kUnavailable, fmt::format("there is no topic {}", kOffsetsTopic));
   return exchange_.take_census(task, topic->id, static_cast<int32_t>(topic->partitions.size()),
                                partition, groups);
+}
+
+Result<> ShardQueues::report_use(Task& task, PartitionKey partition, std::string group,
+                                 int64_t mirror_since) {
+  // An older broker cannot decode the message.
+  if (feature_level(broker_.controller().image(), kFormatVersion) < kDeliveryFormatLevel) return {};
+  const std::optional<PartitionKey> coordinator = handlers::coordinator_of(broker_, group);
+  if (!coordinator)
+    return fail(Errc::kUnavailable, fmt::format("there is no topic {}", kOffsetsTopic));
+  return exchange_.report_use(task, {*coordinator, partition, std::move(group), mirror_since});
 }
 
 }  // namespace taffrail

@@ -25,6 +25,8 @@ class ShardQueues final : public QueueHost {
   Result<ByteCount> dead_letter_bytes_max(std::string_view topic) override;
   Result<> write_dead_letters(Task& task, DeadLetters letters) override;
   Result<> take_census(Task& task, PartitionKey partition, std::vector<uint64_t> groups) override;
+  Result<> report_use(Task& task, PartitionKey partition, std::string group,
+                      int64_t mirror_since) override;
 
  private:
   /// The result is valid until the next wait. Errors: kUnavailable, with the reason.

@@ -52,8 +52,25 @@ Faulty<std::vector<Slice>> QueueLeader::select(Task& task, LedQueue& led,
   return batches;
 }
 
+// I-F5: a reset by the mirror would undo acknowledgements, so the first fetch from a copy puts the
+// queue in use before it gets a record. A worker need not be a member, so no heartbeat shows this.
+bool QueueLeader::awaits_coordinator(const Led& led) {
+  const TopicMirror& topic = p_.mirroring.wanted();
+  if (!topic.follows(CopyOrigin::kMirror) || led->used_since == topic.since) return false;
+  if (std::exchange(led->reports_use, true)) return true;
+  p_.runtime.spawn(p_.scope, "partition/queue-use",
+                   [this, self = shared_from_this(), led, since = topic.since](Task& task) {
+                     if (!led->is_closed && host_->report_use(task, p_.key, led->group, since))
+                       led->used_since = since;
+                     led->reports_use = false;
+                   });
+  return true;
+}
+
 Queued<QueueDelivery> QueueLeader::acquire(Task& task, const Led& led, queue::Member member,
                                            const queue::FetchLimits& limits) {
+  if (awaits_coordinator(led))
+    return std::unexpected(QueueError{QueueFault::kTimedOut, "the queue is not in use yet"});
   queue::Selection selection{limits, member};
   Faulty<std::vector<Slice>> batches;
   if (const Result<Mutex::Lock> turn = led->fetching.lock(task); turn && !led->is_closed) {

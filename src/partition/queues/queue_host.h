@@ -70,6 +70,11 @@ class QueueHost {
   /// is not among `groups`. It succeeds only if all deny that, and returns within some seconds.
   virtual Result<> take_census(Task& task, PartitionKey partition,
                                std::vector<uint64_t> groups) = 0;
+  /// Tells the group's coordinator that its queue in a copy is in use. Once this has succeeded, the
+  /// mirror of the period `mirror_since` resets that queue no more (I-F5). It returns within some
+  /// seconds.
+  virtual Result<> report_use(Task& task, PartitionKey partition, std::string group,
+                              int64_t mirror_since) = 0;
 
   QueueBudget budget;
   Mutex index_naming;  ///< For PlaceFiles.

@@ -35,6 +35,9 @@ struct LedQueue {
   Mutex fetching = {};
   bool is_unreadable = false;  ///< The last read has failed.
 
+  int64_t used_since = 0;  ///< The period of following in which its coordinator knows of its use.
+  bool reports_use = false;
+
   struct Waiter {
     FetchWatch* watch;
     queue::Member member;
@@ -134,6 +137,8 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   bool append_round();
 
   // queue_fetch.cc
+  /// Returns whether a mirror may still reset the queue, and then begins to prevent that.
+  bool awaits_coordinator(const Led& led);
   Faulty<std::vector<Slice>> select(Task& task, LedQueue& led, queue::Selection& selection);
   void wake_next(LedQueue& led, const queue::Conditions& at);
 

@@ -19,7 +19,8 @@ Slice every_queue_message() {
                        {3, DeadLettersMessage{key, Slice("batch")}},
                        {4, QueueVerdict{QueueVerdict::Kind::kRefused, "full"}},
                        {5, report},
-                       {6, QueueCensus{key, {{4, 5}, 6}, {7, 8}}}};
+                       {6, QueueCensus{key, {{4, 5}, 6}, {7, 8}}},
+                       {7, QueueUse{key, {{4, 5}, 6}, "g", 7}}};
   return encode_envelope(envelope);
 }
 

@@ -18,6 +18,7 @@ struct QueueSettings {
       settings.letters.push_back(std::move(sent.batch));
       return {};
     }
+    Result<> report_use(Task&, PartitionKey, std::string, int64_t) override { return {}; }
     Result<> take_census(Task&, PartitionKey, std::vector<uint64_t>) override { return {}; }
     QueueSettings& settings;
   };

@@ -9,6 +9,7 @@ count-in    Kafka Streams counts its words into count-out, exactly once
 import collections
 import contextlib
 import itertools
+import re
 import time
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -37,6 +38,15 @@ LIMIT = 120
 QUIET = {"log_level": 0, "reconnect.backoff.max.ms": 1000}
 Place = tuple[int, int]
 Stored = collections.namedtuple("Stored", "key value timestamp")
+
+
+def say(text: str) -> None:
+    print(time.strftime("%T"), text, flush=True)
+
+
+def expect(pattern: str, said: str) -> None:
+    if not re.search(pattern, said):
+        raise RuntimeError(f"no /{pattern}/ in: {said or 'a success'}")
 
 
 def dump(site: Site, topic: str, isolation: str = "read_committed") -> dict[Place, Stored]:

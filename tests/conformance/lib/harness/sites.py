@@ -104,7 +104,8 @@ class Site(Cluster):
         if attempt(lambda: found.update(json.loads(program([*self.kcat(), "-LJ"])))):
             return False
         partitions = [one for topic in found["topics"] for one in topic["partitions"]]
-        return len(found["brokers"]) == 3 and all(len(one["isrs"]) == 3 for one in partitions)
+        in_sync = all(len(one["isrs"]) == len(one["replicas"]) for one in partitions)
+        return len(found["brokers"]) == 3 and in_sync
 
     def kcat(self) -> list[str]:
         return [*install.kcat(), "-F", self.save(f"{self.name}-kcat", self.login())]

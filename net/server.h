@@ -151,6 +151,8 @@ class RequestHandler {
     (void)task, (void)connection;
     return {};
   }
+  /// True: this request is begun only once all earlier ones of its connection are answered.
+  virtual bool waits_for_earlier(ByteView /*frame*/) const { return false; }
   /// `frame` is one request without its length. The next request of the same connection is not
   /// begun before this returns, so what must keep its order (appending) happens here.
   virtual Begun begin(Task& task, ConnectionInfo& connection, Slice frame) = 0;

@@ -229,7 +229,7 @@ std::string ServerConnection::serve(Task& task, std::optional<LowPriority>& firs
 Result<> ServerConnection::begin(Task& task, Slice&& frame, std::string& close_because) {
   const size_t size = frame.size();
   TRY(await_unmuted(task));
-  TRY(await_space(task, size));
+  TRY(await_space(task, size, in_flight_ > 0 && handler_.waits_for_earlier(frame)));
   active_ = runtime_.now();
   const std::optional<ShardId> before = std::exchange(info_.works_on, std::nullopt);
   has_begun_ = true;
@@ -350,9 +350,9 @@ Result<> ServerConnection::await_unmuted(Task& task) {
 
 // Waits until another request of this size may start. Any size may if none is in flight. Before
 // admission, requests run one at a time.
-Result<> ServerConnection::await_space(Task& task, size_t frame_size) {
+Result<> ServerConnection::await_space(Task& task, size_t frame_size, bool is_alone) {
   while (!broken_ && in_flight_ > 0 &&
-         (place_ || in_flight_ >= options_.in_flight_max ||
+         (is_alone || place_ || in_flight_ >= options_.in_flight_max ||
           in_flight_bytes_ + frame_size > options_.in_flight_bytes_max ||
           (options_.memory != nullptr && options_.memory->is_full()))) {
     TRY(sent_.wait(task));

@@ -53,7 +53,7 @@ class ServerConnection final : public MemoryBudget::Holder {
   Result<> begin(Task& task, Slice&& frame, std::string& close_because);
   Result<size_t> read_more(Task& task);
   Result<> await_unmuted(Task& task);
-  Result<> await_space(Task& task, size_t frame_size);
+  Result<> await_space(Task& task, size_t frame_size, bool is_alone);
   void await_answers_sent(Task& task);
   void finish_from(Task& task, Slot* slot);
   void complete(Slot& slot, AnswerBytes&& answer);

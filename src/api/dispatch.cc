@@ -77,6 +77,12 @@ class Dispatcher final : public RequestHandler {
  public:
   explicit Dispatcher(BrokerContext& broker) : broker_(broker), runtime_(broker.runtime()) {}
   Begun begin(Task& task, ConnectionInfo& connection, Slice frame) override;
+  // An earlier fetch may still return records. If the next response then says that the log ends
+  // before them, librdkafka takes that for a truncation, and drops all that it has prefetched.
+  bool waits_for_earlier(ByteView frame) const override {
+    const protocol::ApiKey key{ByteReader(frame).i16()};
+    return key == protocol::ApiKey::kOffsetForLeaderEpoch || key == protocol::ApiKey::kListOffsets;
+  }
   Duration turn_away_for(Task& task, ConnectionInfo& connection) override {
     return broker_.connections().admit(task, connection);
   }

@@ -395,6 +395,27 @@ TEST(ListOffsets, APoisonedBatchIsAnErrorAndNotAnEnd) {
   });
 }
 
+// librdkafka would take a lower end for a truncation, and drop the records that it has prefetched.
+TEST(OffsetForLeaderEpoch, ItsEndIncludesTheRecordsOfAnEarlierFetch) {
+  BrokerWorld w(11);
+  w.create_topic("t");
+  OffsetForLeaderEpochRequest question;
+  question.replica_id = BrokerId(-1);
+  const auto epoch = static_cast<int32_t>(w.replica(w.leader_of("t"), "t")->epoch().value);
+  question.topics.push_back({"t", {{0, -1, epoch, {}}}, {}});
+  w.run([&](Wire& wire) {
+    FetchRequest poll = fetch_request("t", 0, 0);
+    poll.max_wait_ms = 5000;
+    wire.send_frame(wire.frame_of(poll, 12));
+    wire.send_frame(wire.frame_of(question, 4));
+    ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 1_s));
+    w.connect(wire).produce("t", batch_of({"a"}));
+    ASSERT_TRUE(wire.receive());
+    const auto answer = wire.read<OffsetForLeaderEpochResponse>(wire.receive().value(), 4);
+    EXPECT_EQ(answer.value().topics.at(0).partitions.at(0).end_offset, Offset(1));
+  });
+}
+
 TEST(OffsetForLeaderEpoch, WhereAnEpochEnded) {
   BrokerWorld w(10, 3);
   w.create_topic("t", 1, 3);

@@ -25,8 +25,12 @@ Result<> BackingUp::check_costs() {
 }
 
 Result<> BackingUp::strain_new_topic(std::string_view what) {
-  if (time_on_link(sites_.world.knobs(), 150_KiB) >= sites_.settings.time("raft.election_timeout"))
+  if (time_on_link(sites_.world.knobs(), 150_KiB) >=
+      sites_.settings.time("raft.election_timeout")) {
+    c_.runtime.log().warn("workload", "tier.cost {} is skipped, because the links are too narrow",
+                          what);
     return {};
+  }
   const std::string name = fmt::format("news-{}", ++desk_.names);
   TRY(create(name));
   const PartitionKey key{TRY(use(at_, name))->id, 0};

@@ -28,11 +28,12 @@ constexpr std::string_view kErrandNames[] = {"configs", "rights", "topics", "bac
                                              "moves",   "voters", "drain",  "roll",   "restore"};
 constexpr FaultWord kErrandWords[] = {{"what", kErrandNames}};
 constexpr std::string_view kMirrorStepNames[] = {
-    "add",      "pause",  "trim",       "grow",       "create",    "recreate", "uncompact",
-    "access",   "queue",  "move_group", "misdirect",  "switch",    "cancel",   "promote",
-    "force",    "rejoin", "rewind",     "unclean",    "demote",    "move",     "stray",
-    "tier",     "untier", "tombstone",  "jobs",       "consumers", "mistakes", "rights",
-    "undelete", "cold",   "expired",    "late_pause", "marker",    "abandon",  "take_name"};
+    "add",       "pause",      "trim",     "grow",       "create",    "recreate",
+    "uncompact", "access",     "queue",    "move_group", "misdirect", "switch",
+    "cancel",    "promote",    "force",    "rejoin",     "rewind",    "unclean",
+    "demote",    "move",       "stray",    "tier",       "untier",    "tombstone",
+    "jobs",      "consumers",  "mistakes", "rights",     "undelete",  "cold",
+    "expired",   "late_pause", "marker",   "abandon",    "take_name", "leftover"};
 constexpr std::string_view kOperatorNames[] = {"first", "second"};
 constexpr std::string_view kWhichTopicNames[] = {"usual", "any"};
 constexpr FaultWord kMirrorWords[] = {

@@ -108,6 +108,10 @@ class RecordText {
     return fmt::format("give {} the role {} with serial {}", topic(r.topic),
                        kRoles[static_cast<size_t>(r.mirror.role)], r.mirror.serial);
   }
+  std::string operator()(const MirrorFindings& r) const {
+    return fmt::format("note {} topics as stranded at the source of mirror {}", r.stranded.size(),
+                       escaped(r.mirror));
+  }
   std::string operator()(const MirrorFloors& r) const {
     return fmt::format("give out producer ids from {} and schema ids from {}", r.producer_id,
                        r.schema_id);

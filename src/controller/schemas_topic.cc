@@ -1,6 +1,5 @@
 #include "controller/schemas_topic.h"
 
-#include "controller/mirror/filters.h"
 #include "security/identity.h"
 
 namespace taffrail {
@@ -10,16 +9,10 @@ std::optional<std::string> bad_partitions_of_schemas(std::string_view topic, int
   return "The topic _schemas holds the schema registry, and must have exactly one partition.";
 }
 
-std::optional<std::string> shape_schemas_topic(const ClusterImage& image, NewTopic& topic) {
+std::optional<std::string> shape_schemas_topic(NewTopic& topic) {
   if (topic.name == ".schemas")
     return "The name .schemas collides with _schemas, which holds the schema registry.";
   if (topic.name != security::kSchemasTopic) return std::nullopt;
-  // A registry here would give the source's ids to other schemas (I-F6).
-  for (const auto& [name, mirror] : image.mirrors())
-    if (!mirror.is_finished && copies_schemas(mirror.spec))
-      return "Mirror " + name +
-             " copies _schemas from its source. Register schemas there, or add the mirror again "
-             "with --exclude _schemas.";
   if (topic.assignments.empty() && topic.partition_count == -1) topic.partition_count = 1;
   if (topic.configs.emplace("cleanup.policy", "compact").first->second.contains("delete"))
     return "The topic _schemas holds the schema registry, and must have cleanup.policy=compact.";

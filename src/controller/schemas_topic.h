@@ -13,6 +13,6 @@ namespace taffrail {
 std::optional<std::string> bad_partitions_of_schemas(std::string_view topic, int64_t count);
 /// Gives `_schemas` its own defaults, one partition and compaction, and leaves other topics alone.
 /// Returns the reason if the new topic would keep a registry from working.
-std::optional<std::string> shape_schemas_topic(const ClusterImage& image, NewTopic& topic);
+std::optional<std::string> shape_schemas_topic(NewTopic& topic);
 
 }  // namespace taffrail

@@ -33,6 +33,13 @@ bool has_local_commit(const std::map<TopicPartition, protocol::OffsetCommitValue
   });
 }
 
+std::optional<int64_t> replaced_by_local_commit(const protocol::OffsetCommitValue* old,
+                                                int64_t since) {
+  if (old == nullptr) return kNoOffset.value;
+  const MirrorMark mark = MirrorMark::in(old->unknown_tags);
+  return mark.since == since && mark.round == 0 ? mark.replaced : old->offset.value;
+}
+
 template <class Response>
 Effects answer_error(const Call& call, const std::string& group, ErrorCode why) {
   Effects out = effects_of(group);
@@ -309,8 +316,12 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
       continue;
     }
     protocol::OffsetCommitValue value = item.value;
-    MirrorMark{topics_.following(value.topic_id).since, request.mirror_round}.add_to(
-        value.unknown_tags);
+    const Following following = topics_.following(value.topic_id);
+    MirrorMark mark{following.since, request.mirror_round};
+    if (following.goes_on && mark.round == 0)
+      mark.replaced = replaced_by_local_commit(
+          live == nullptr ? nullptr : find_offset(request.group, *live, item.at), mark.since);
+    mark.add_to(value.unknown_tags);
     value.commit_timestamp = call.wall.ms;
     if (request.retention_ms >= 0 && request.retention_ms <= INT64_MAX - call.wall.ms)
       value.expire_timestamp = call.wall.ms + request.retention_ms;

@@ -29,6 +29,9 @@ struct MirrorMark {
 
   int64_t since = 0;  ///< Following::since; 0: there is no mark.
   int64_t round = 0;  ///< The round that has copied it; 0: a client of this cluster wrote it.
+  /// For a client's commit: the offset that the group had before its first commit here, or -1.
+  /// Version 0.5 did not store it.
+  std::optional<int64_t> replaced = {};
 
   /// The term of group 0 in which the round ran.
   int64_t term() const { return round >> 32; }
@@ -37,7 +40,8 @@ struct MirrorMark {
     const std::string* data = protocol::find_tag_data(tags, kTag);
     if (data == nullptr) return {};
     ByteReader bytes(as_bytes(*data));
-    const MirrorMark mark{bytes.i64(), bytes.i64()};
+    MirrorMark mark{bytes.i64(), bytes.i64()};
+    if (bytes.left() >= sizeof(int64_t)) mark.replaced = bytes.i64();
     return bytes.ok() ? mark : MirrorMark{};
   }
 
@@ -47,6 +51,7 @@ struct MirrorMark {
     ByteWriter bytes;
     bytes.i64(since);
     bytes.i64(round);
+    if (replaced) bytes.i64(*replaced);
     tags.add(kTag, std::string(bytes.view().begin(), bytes.view().end()));
   }
 

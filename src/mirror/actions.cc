@@ -10,6 +10,7 @@
 #include "controller/mirror/decide.h"
 #include "mirror/copy/source.h"
 #include "mirror/replicas.h"
+#include "mirror/rounds/access.h"
 #include "mirror/rounds/rounds.h"
 #include "regex/regex.h"
 #include "runtime/entropy.h"
@@ -120,13 +121,7 @@ Result<MirrorReply> read_own_access(Task& task, BrokerContext& broker,
   if (has_unconfirmed_loss(image))
     return MirrorReply{ErrorCode::kPolicyViolation,
                        "The metadata may have lost rules, and no operator has confirmed the rest."};
-  MirrorAccess access{.is_known = true, .has_keys = true, .rules = image.rules().matching({})};
-  for (const auto& [entity, values] : image.settings().quotas)
-    access.quotas.push_back({entity, values});
-  for (const auto& [user, all_keys] : image.accounts().users)
-    for (const auto& [hash, keys] : all_keys) access.users.push_back({user, hash, keys});
-  for (const auto& [principal, time] : image.accounts().logouts)
-    access.logouts.push_back({principal, time});
+  MirrorAccess access = rounds::describe_access(image);
   access.salt_key = broker.runtime().entropy().bytes(32);
   return MirrorReply{.identity = identity_of_cluster(broker), .access = std::move(access)};
 }
@@ -210,10 +205,14 @@ constexpr MirrorRequests::Action kMirrorActions[] = {
     {MirrorAction::kComplete, "complete", Sender::kBroker, RunsOn::kEveryShard, nullptr,
      complete_replicas},
     {MirrorAction::kOlderOffsets, "older offsets", Sender::kBroker, RunsOn::kAskedNode, nullptr,
-     list_older_offsets},
+     list_held_offsets},
     {MirrorAction::kCheckQueues, "check queues", Sender::kBroker, RunsOn::kAskedNode, nullptr,
      commit_offsets},
     {MirrorAction::kCommit, "commit", Sender::kBroker, RunsOn::kAskedNode, nullptr, commit_offsets},
+    {MirrorAction::kCompare, "compare", Sender::kAlter, RunsOn::kMetadataLeader, nullptr,
+     run_final_round},
+    {MirrorAction::kHeldOffsets, "held offsets", Sender::kBroker, RunsOn::kAskedNode, nullptr,
+     list_held_offsets},
 };
 
 }  // namespace

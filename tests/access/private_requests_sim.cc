@@ -76,7 +76,8 @@ TEST(PrivateRequests, EachActionAboutMirrorsNeedsExactlyItsRights) {
                             {5, kMayAlter},
                             {6, kMayAlter},
                             {7, kMayDescribe | kMayDescribeConfigs},
-                            {8, kIsSuperUser}};
+                            {8, kIsSuperUser},
+                            {15, kMayAlter}};
   expect_rights_of_actions(needed, [](RuledBroker& broker, int8_t action) {
     std::string request = encode_mirror_request({.timeout_ms = 100});
     request[1] = static_cast<char>(action);

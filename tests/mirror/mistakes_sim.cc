@@ -1,16 +1,6 @@
 // Goal: an operator's mistake, a missing right or a shared name loses nothing and admits nobody.
 // Method: west follows east's topic "t", and clients make one such mistake in each test.
-#include <gmock/gmock.h>
-
-#include "admin/mirror/mirrors.h"
-#include "admin/mirror/report.h"
-#include "base/text/strings.h"
-#include "client/admin/access_admin.h"
-#include "client/admin/admin.h"
-#include "client/admin/config_admin.h"
-#include "client/admin/queue_admin.h"
-#include "client/producer/transactional_producer.h"
-#include "mirror/support/sites.h"
+#include "mirror/support/desk.h"
 #include "partition/mirror/mirroring.h"
 #include "protocol/messages/delete_records.h"
 #include "sim/kafka/aimed/node_strikes.h"
@@ -18,121 +8,6 @@
 
 namespace taffrail::admin {
 namespace {
-
-using client::Cluster;
-using security::ResourceType;
-using testing::HasSubstr;
-using Resource = protocol::ConfigResourceType;
-
-template <class T>
-std::string verdict_of(const Result<T>& result) {
-  return result ? "ok" : result.error().text();
-}
-
-struct Desk {
-  Task& task;
-  Cluster& east;
-  Cluster& west;
-  MirrorSpec spec = {"east", "east", ".*", "", ".*"};
-
-  Instant soon() const { return west.runtime().now() + 30_s; }
-  void pass_rounds() const { EXPECT_TRUE(west.runtime().sleep_for(task, 12_s)); }
-  void create(Cluster& at, const std::string& topic) const {
-    EXPECT_TRUE(client::Admin(at).create_topic(task, {topic, 1}, soon()));
-  }
-  void write() const {
-    client::Producer producer(east, {});
-    EXPECT_TRUE(producer.send(task, "t", 0, {"k", "v"}).value().wait(task, soon()));
-    producer.close(task);
-  }
-  std::string add() const {
-    const std::string verdict = verdict_of(add_mirror(task, west, spec, soon()));
-    pass_rounds();
-    return verdict;
-  }
-  void begin() const {
-    create(east, "t");
-    write();
-    EXPECT_EQ(add(), "ok");
-  }
-  /// "ok" and the warnings, or the error.
-  std::string promote(const PromotionOptions& options) const {
-    const auto done = promote_mirror(task, west, options, soon());
-    return done ? "ok" + joined(done->warnings, " ") : done.error().text();
-  }
-  std::string force(const std::string& topics = "") const {
-    return promote({.which = {"east", topics}, .is_forced = true});
-  }
-  std::string rejoin() const {
-    const MirrorSpec back{"west", "west", "t", "", "", "", {}, spec.has_own_retention};
-    return verdict_of(rejoin_mirror(task, east, back, soon()));
-  }
-  /// Returns the first offset that is saved.
-  int64_t rescue(MirrorFrom from) {
-    spec = {"rescue", "east", "t", "", "", "lost.", from, true};
-    EXPECT_EQ(add(), "ok");
-    return client::Admin(west).offsets(task, {"lost.t", 0}, soon()).value().begin.value;
-  }
-  void commit(Cluster& at, int64_t offset) const {
-    EXPECT_TRUE(
-        client::GroupAdmin(at).set_offsets(task, "g", {{{"t", 0}, Offset(offset)}}, soon()));
-  }
-  /// The numbers of offsets that "g", and of queues that a group, has in west.
-  size_t offsets() const {
-    return client::GroupAdmin(west).committed(task, "g", soon()).value().size();
-  }
-  size_t queues(const std::string& name) const {
-    return client::QueueAdmin(west).states(task, name, soon()).value().size();
-  }
-  void open_queue(Cluster& at, const std::string& name, const std::string& topic) const {
-    EXPECT_TRUE(client::QueueAdmin(at).set_offsets(task, name, {{{topic, 0}, Offset(0)}}, soon()));
-  }
-  std::string set(Cluster& at, const client::ConfigResource& of, const std::string& key,
-                  std::optional<std::string> to) const {
-    return verdict_of(client::ConfigAdmin(at).alter(task, of, {{key, std::move(to)}}, soon()));
-  }
-  std::string config(const client::ConfigResource& of, const std::string& key) const {
-    const auto all = client::ConfigAdmin(west).describe(task, of, soon()).value();
-    for (const auto& one : all)
-      if (one.name == key) return one.value.value_or("");
-    return "";
-  }
-  /// Only ann, and west's super user, may use the resource afterwards.
-  void reserve(Cluster& at, ResourceType type, const std::string& name) const {
-    const security::Rule rule{.type = type, .name = name, .principal = "User:ann"};
-    EXPECT_TRUE(client::AccessAdmin(at).add_rules(task, {rule}, soon()));
-  }
-  /// What west's health says, with "!" before each problem.
-  std::string health() const {
-    pass_rounds();
-    Findings findings;
-    judge_mirrors(describe_mirrors(task, west, "", soon()).value(), findings);
-    std::string text;
-    for (const Finding& one : findings.all) text += (one.wrong ? "!" : "") + one.why;
-    return text;
-  }
-  size_t rules() const { return client::AccessAdmin(west).rules(task, {}, soon()).value().size(); }
-};
-
-class MirrorMistakes : public testing::Test {
- protected:
-  sim::ClusterOptions next_site() {
-    sim::ClusterOptions site{.brokers = 1, .config = {}, .shards = {1}};
-    site.config.security.acls = security::AclMode::kEnforce;
-    site.config.security.allow_without_rules = true;
-    if (++made == 2) site.config.security.super_users = {"User:ANONYMOUS"};
-    return site;
-  }
-  void act(const std::function<void(Desk&)>& body) {
-    sites.run([&](Task& task, Cluster& east, Cluster& west) {
-      Desk desk{task, east, west};
-      body(desk);
-    });
-  }
-
-  int made = 0;
-  test::Sites sites{[this](sim::World&) { return next_site(); }, 1};
-};
 
 TEST_F(MirrorMistakes, AnUnsealEndsAPromotionThatStillWaits) {
   act([](Desk& d) {
@@ -192,7 +67,11 @@ TEST_F(MirrorMistakes, OnlyTheWayBackCopiesRulesAgain) {
     EXPECT_EQ(d.rules(), 0U);
     EXPECT_EQ(d.rejoin(), "ok");
     EXPECT_TRUE(promote_mirror(d.task, d.east, {.which = {"west"}}, d.soon()));
-    EXPECT_EQ(verdict_of(rejoin_mirror(d.task, d.west, d.spec, d.soon())), "ok");
+    EXPECT_EQ(
+        verdict_of(rejoin_mirror(
+            d.task, d.west,
+            {.name = "east", .source = "east", .topics = ".*", .copies_access = true}, d.soon())),
+        "ok");
     d.pass_rounds();
     EXPECT_EQ(d.rules(), 1U);
   });
@@ -294,7 +173,7 @@ TEST_F(MirrorMistakes, AGroupThatHasMovedKeepsTheCopiesForItsIdlePartitions) {
     d.pass_rounds();
     EXPECT_TRUE(client::GroupAdmin(d.west).set_offsets(d.task, "g", {{{"u", 0}, {}}}, d.soon()));
     EXPECT_TRUE(client::GroupAdmin(d.east).remove(d.task, "g", d.soon()));
-    EXPECT_THAT(d.promote({.which = {"east"}}), HasSubstr("Group g is in use"));
+    EXPECT_THAT(d.promote({.which = {"east"}}), HasSubstr("okGroup g has an offset in t-0 here"));
     EXPECT_EQ(d.offsets(), 2U);
   });
 }
@@ -416,6 +295,7 @@ TEST_F(MirrorMistakes, AListThatMayHideGroupsAllowsNoPromotion) {
 TEST_F(MirrorMistakes, AQueueInUseHereDoesNotGetTheFilterOfItsNamesake) {
   act([](Desk& d) {
     const std::string filter = "taffrail.share.filter";
+    d.spec.exclude = "jobs";
     d.begin();
     d.create(d.west, "jobs");
     d.open_queue(d.west, "local", "jobs");
@@ -446,10 +326,10 @@ TEST_F(MirrorMistakes, OnlyTheSourceDecidesWhatACopyDeletes) {
 
 TEST_F(MirrorMistakes, APlannedPromotionNamesWhatItsLastRoundLeftOut) {
   act([](Desk& d) {
+    d.create(d.west, "taken");
     d.begin();
     d.commit(d.west, 1);
     d.commit(d.east, 0);
-    d.create(d.west, "taken");
     d.create(d.east, "taken");
     EXPECT_THAT(d.promote({.which = {"east"}, .source = &d.east}),
                 testing::AllOf(HasSubstr("Group g"), HasSubstr("Topic taken")));
@@ -458,10 +338,10 @@ TEST_F(MirrorMistakes, APlannedPromotionNamesWhatItsLastRoundLeftOut) {
 
 TEST_F(MirrorMistakes, AForcedPromotionNamesThatAlsoAfterTheSourceIsLost) {
   act([](Desk& d) {
+    d.create(d.west, "taken");
     d.begin();
     d.commit(d.west, 1);
     d.commit(d.east, 0);
-    d.create(d.west, "taken");
     d.create(d.east, "taken");
     d.pass_rounds();
   });
@@ -511,9 +391,9 @@ TEST_F(MirrorMistakes, ARejoinDoesNotTakeOverTheShorterRetentionOfACopy) {
     EXPECT_EQ(d.set(d.west, {Resource::kTopic, "t"}, "retention.ms", "1000"), "ok");
     EXPECT_TRUE(d.west.runtime().sleep_for(d.task, 120_s));
     EXPECT_EQ(d.force(), "ok");
-    d.spec.has_own_retention = false;
-    EXPECT_THAT(d.rejoin(), HasSubstr("--retention own"));
-    d.spec.has_own_retention = true;
+    const RejoinOptions unwise{.name = "west", .source = "west", .has_own_retention = false};
+    EXPECT_THAT(verdict_of(rejoin_mirror(d.task, d.east, unwise, d.soon())),
+                HasSubstr("--retention own"));
     EXPECT_EQ(d.rejoin(), "ok");
     d.pass_rounds();
     EXPECT_EQ(client::Admin(d.east).offsets(d.task, {"t", 0}, d.soon()).value().begin.value, 0);
@@ -558,7 +438,7 @@ TEST_F(MirrorMistakes, ARescueIsNotCompactedAndDoesNotPassForTheNext) {
     d.write();
     EXPECT_THAT(d.add(), HasSubstr("another --prefix"));
     EXPECT_THAT(d.promote({.which = {"rescue"}}), HasSubstr("ends at 3"));
-    EXPECT_TRUE(remove_mirror(d.task, d.west, "rescue", d.soon()));
+    EXPECT_TRUE(remove_mirror(d.task, d.west, "rescue", d.soon(), {"stranded:lost.t"}));
     EXPECT_THAT(d.add(), HasSubstr("another --prefix"));
   });
 }
@@ -581,7 +461,7 @@ TEST_F(MirrorMistakes, HealthFailsOnceTheLoginCannotReadAGroup) {
     d.begin();
     d.commit(d.east, 0);
     d.reserve(d.east, ResourceType::kGroup, "g");
-    EXPECT_THAT(d.health(), HasSubstr("!The offsets of group g"));
+    EXPECT_THAT(d.health(), HasSubstr("!Group g cannot be read"));
   });
 }
 
@@ -609,8 +489,8 @@ TEST_F(MirrorMistakes, TheRemedyForOneTopicPromotesNoOther) {
     d.pass_rounds();
     EXPECT_THAT(d.health(), HasSubstr("promote east --topics a.b --force"));
     EXPECT_THAT(d.force("a.b"), testing::StartsWith("ok"));
+    EXPECT_THAT(d.force("a-b"), HasSubstr("ends the copying of users and rules"));
     EXPECT_THAT(d.health(), HasSubstr("rules are no longer copied"));
-    EXPECT_THAT(d.force("a-b"), HasSubstr("rules have not been copied"));
   });
 }
 
@@ -629,7 +509,7 @@ TEST_F(MirrorMistakes, OnlyAGapThatWasReportedIsAccepted) {
     EXPECT_THAT(d.health(), HasSubstr("resume east --topics t --accept-gap"));
     EXPECT_EQ(joined(resume_mirror(d.task, d.west, {"east"}, true, d.soon()).value()), "t");
     d.pass_rounds();
-    EXPECT_THAT(d.promote({.which = {"east"}}), HasSubstr("topic t has an accepted gap"));
+    EXPECT_THAT(d.promote({.which = {"east"}}), HasSubstr("Topic t has an accepted gap"));
   });
 }
 

@@ -87,7 +87,7 @@ TEST(Promotion, RacesACancellationAndLeavesOneWriter) {
       runtime.spawn(racing, "test/cancel", [&](Task& t) {
         Cluster east(runtime, s.east.options());
         Cluster west(runtime, s.west.options());
-        EXPECT_TRUE(runtime.sleep_until(t, s.in(500_us * step * step)));
+        EXPECT_TRUE(runtime.sleep_until(t, s.in(2_ms * step)));
         (void)cancel_promotion(t, west, {"east"}, &east, s.in());
         east.close(t);
         west.close(t);
@@ -153,8 +153,8 @@ TEST(Promotion, KeepsHistoryThatOnlyTheSourceHas) {
     EXPECT_EQ(s.promote({.which = {"east"}, .is_forced = true}), "ok");
     const auto topics = rejoin_mirror(s.task, s.east, {"west", "west", ".*"}, s.in());
     ASSERT_EQ(outcome_of(topics), "ok");
-    EXPECT_FALSE(topics->at(0).follows);
-    EXPECT_EQ(topics->at(0).rescue_from, MirrorFrom::kStart);
+    EXPECT_FALSE(topics->topics.at(0).follows);
+    EXPECT_EQ(topics->topics.at(0).rescue_from, MirrorFrom::kStart);
   };
   with_mirror(1, body, MirrorFrom::kEnd);
 }
@@ -188,7 +188,7 @@ TEST(Rejoin, DoesNotSealThePresentPrimary) {
     for (int repeat = 0; repeat < 2; ++repeat) {
       const auto topics = rejoin_mirror(s.task, s.west, {"east", "east", ".*"}, s.in());
       ASSERT_EQ(outcome_of(topics), "ok");
-      EXPECT_TRUE(topics->at(0).follows);
+      EXPECT_TRUE(topics->topics.at(0).follows);
     }
   });
 }

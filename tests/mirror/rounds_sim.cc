@@ -333,7 +333,7 @@ TEST(MirrorRounds, RulesFollowTheSourceUnlessItRefusesToListThem) {
         .type = security::ResourceType::kCluster, .name = "kafka-cluster", .principal = "User:b"};
     must(east.add_rules(s.task, {closing}, s.soon()));
     s.pass_rounds();
-    EXPECT_EQ(s.remarked(Kind::kMissingRight), ";");
+    EXPECT_EQ(s.remarked(Kind::kMissingRight), ";;") << "the groups, and the rules";
     EXPECT_EQ(must(west.rules(s.task, {}, s.soon())), next);
   });
 }

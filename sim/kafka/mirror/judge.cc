@@ -202,16 +202,9 @@ void MirrorJudge::check_fork(const PartitionKey& key, const MirrorState& before)
   const auto promotion = topic.planned.find(before.since);
   if (promotion != topic.planned.end() || !before.is_incomplete) check_keys(key, period);
   if (promotion == topic.planned.end()) return;
-  const Branch& log = history_.log(key);
   Branch& source = history_.log({period.source_id, key.partition});
   source.is_given = source.is_given || promotion->second;
-  // The source may have lost its end since the promotion began.
-  if (const Offset owed = promotion->second ? source.end : std::min(log.owed, source.end);
-      log.end < owed)
-    history_.blame(history_.at(
-        violated(kPlanned, "the copy is promoted at offset {}, but the source had reached {}",
-                 log.end.value, owed.value),
-        key, log.end));
+  check_promoted_bounds(key, source, promotion->second);
 }
 
 // A complete copy may lack a record only if that changes the value of no key.

@@ -40,12 +40,24 @@ class MirrorJudge final : public HistoryReader {
 
   // What the operators have done, as far as the oracles depend on it.
   std::map<std::string, bool> seals;  ///< By mirror: its present promotion seals the source.
+  std::map<std::string, std::vector<std::string>> accepted;  ///< Likewise, its differences.
+  bool has_forced = false;
   bool has_misdirected = false;
   bool tombstones_expire = false;
 
  private:
   using Rules = std::vector<security::Rule>;
   using Verdict = std::optional<Violation>;
+  /// What clients saw of a topic's source when its planned promotion began.
+  struct View {
+    using Bounds = std::pair<Offset, Offset>;
+    std::vector<Bounds> bounds = {};  ///< The start and the end of each partition.
+    std::optional<size_t> commit = {};
+    std::vector<TopicId> topics = {};  ///< Those of the programs.
+    size_t first_rules = 0;            ///< The position of their state in `rules_`.
+    uint64_t losses = 0;
+    bool may_keep_deleted = false;
+  };
 
   // judge.cc
   /// The metadata of the period in which the log follows, or last followed.
@@ -63,8 +75,15 @@ class MirrorJudge final : public HistoryReader {
   void check_lost_keys(const PartitionKey& key);
   void check_stop(const PartitionKey& key);
 
+  // judge_promotion.cc
+  void take_view(const Topic& copy, const ClusterImage& image);
+  void check_promoted(Topic& copy, const ClusterImage& image);
+  void check_promoted_bounds(const PartitionKey& key, const Branch& source, bool is_sealed);
+  bool is_accepted(const Topic& copy, const std::string& name);
+  bool had_copy(const TopicId& source) const;
+  bool keeps_position(const Topic& copy, std::optional<size_t> commit);
+
   // judge_rounds.cc
-  void check_promoted(Topic& topic);
   void check_copied_commit(const Topic& topic, const Commit& commit);
   /// The commits that the present branch of the coordinator's log holds, in its order.
   std::vector<size_t> commits_in(const Topic& topic);
@@ -78,6 +97,7 @@ class MirrorJudge final : public HistoryReader {
   /// Each state of a site's rules since it first had any, with its entry.
   std::array<std::vector<std::pair<LogIndex, Rules>>, 2> rules_;
   Rules lost_rules_;
+  std::map<TopicId, View> views_;
 };
 
 }  // namespace taffrail::sim::sites

@@ -5,37 +5,15 @@
 
 namespace taffrail::sim::sites {
 
-void MirrorJudge::see_topic(Topic& topic, const TopicMirror& before,
-                            const ClusterImage& /*image*/) {
+void MirrorJudge::see_topic(Topic& topic, const TopicMirror& before, const ClusterImage& image) {
   const TopicMirror& mirror = topic.mirror;
   if (mirror.origin() != CopyOrigin::kMirror || mirror == before) return;
-  const Topic& source = history_.topics[mirror.source_id];
   topic.was_outside |= mirror.is_paused;
   topic.took_gap |= mirror.gap_accepted > 0;
   if (mirror.since != before.since) topic.first_round = Instant::never();
-  if (mirror.is_promoting && !before.is_promoting) {
-    topic.owed = last_commit(source);
-    topic.owed_partitions = source.partitions;
-    for (int32_t p = 0; p < source.partitions; ++p)
-      history_.log({topic.id, p}).owed = history_.log({source.id, p}).end;
-  }
+  if (mirror.is_promoting && !before.is_promoting) take_view(topic, image);
   if (!topic.follows() && before.role == MirrorRole::kFollowing && !mirror.was_forced)
-    check_promoted(topic);
-}
-
-void MirrorJudge::check_promoted(Topic& topic) {
-  const bool is_sealed = topic.planned[topic.mirror.since] = seals[topic.mirror.mirror];
-  const int32_t owed =
-      is_sealed ? history_.topics[topic.mirror.source_id].partitions : topic.owed_partitions;
-  if (topic.partitions < owed)
-    history_.blame(violated("I-F3 planned promotion", "{} is promoted with {} of {} partitions",
-                            topic.name, topic.partitions, owed)
-                       .about(subject::topic(topic.name)));
-  if (!has_commit(topic, topic.owed))
-    history_.blame(violated("I-F3 planned promotion",
-                            "{} is promoted without the committed offset {}", topic.name,
-                            history_.commits[*topic.owed].offset.value)
-                       .about(subject::group(kGroup)));
+    check_promoted(topic, image);
 }
 
 // The operators change rules only at the primary, and remove none that is named "kept".
@@ -52,8 +30,13 @@ void MirrorJudge::see_metadata(Site site, const ClusterImage& image) {
                               "{} has a set of {} rules that {} never had", name_of(site),
                               rules.size(), name_of(other(site))));
   }
+  // A rejoin removes the rules that never reached the new primary.
+  const auto has_stayed_behind = [&](const security::Rule& rule) {
+    const auto& theirs = rules_[other(site)];
+    return has_forced && (theirs.empty() || std::ranges::count(theirs.back().second, rule) == 0);
+  };
   for (const security::Rule& rule : states.empty() ? Rules() : states.back().second)
-    if (rule.name == "kept" && !image.rules().contains(rule) &&
+    if (rule.name == "kept" && !image.rules().contains(rule) && !has_stayed_behind(rule) &&
         std::ranges::count(lost_rules_, rule) == 0)
       history_.blame(violated("I-F6 rules and schemas", "{} has lost the rule \"{}\"",
                               name_of(site), rule.text()));

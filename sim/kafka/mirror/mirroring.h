@@ -50,7 +50,7 @@ class Mirroring : public Procedure {
   /// Resumes what is paused. With `ends_stops` it also does what the manual says about a stop.
   Result<> mend(Site site, const std::string& mirror, bool ends_stops);
   /// The first attempt ends after `first`.
-  Result<> promote(Site site, const admin::PromotionOptions& options, Duration first);
+  Result<> promote(Site site, admin::PromotionOptions options, Duration first);
 
   MirrorJudge& judge_;
 
@@ -70,6 +70,7 @@ class Mirroring : public Procedure {
 
   // promotions.cc
   MirrorSpec spec() const;
+  void accept_known_differences(Site site, admin::PromotionOptions& options);
   /// The programs begin to use `site`.
   Result<> move_to(Site site, Link link);
   admin::PromotionOptions sealing() const;

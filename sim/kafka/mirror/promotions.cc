@@ -11,7 +11,6 @@ constexpr Duration kStandstill = 200_ms;
 
 }  // namespace
 
-// After a forced promotion each site may have rules that the other lacks.
 MirrorSpec Mirroring::spec() const {
   const RunSettings& set = sites_.settings;
   const bool is_first = !desk_.has_forced;
@@ -22,7 +21,7 @@ MirrorSpec Mirroring::spec() const {
           .groups = ".*",
           .from = set.on("mirror.from_end") && is_first ? MirrorFrom::kEnd : MirrorFrom::kStart,
           .has_own_retention = set.on("mirror.own_retention"),
-          .copies_access = has_logins(sites_.scenario) && is_first,
+          .copies_access = has_logins(sites_.scenario),
           .rate_bytes = set.get("mirror.rate_bytes")};
 }
 
@@ -80,11 +79,27 @@ Result<> Mirroring::move_to(Site site, Link link) {
   return insist("register a schema", [&] { return programs_.register_schema(c_, site); });
 }
 
-Result<> Mirroring::promote(Site site, const admin::PromotionOptions& options, Duration first) {
+// The operator accepts only what its own steps explain. Any other refusal leaves it stuck.
+void Mirroring::accept_known_differences(Site site, admin::PromotionOptions& options) {
+  const auto differences = admin::compare_mirror(c_.task, c_.at(site), options.which, soon());
+  const Topic* orders = history_.find(site, kOrders);
+  const bool has_moved = orders != nullptr && orders->moved_in == orders->mirror.since;
+  for (const MirrorDifference& one : differences.value_or(std::vector<MirrorDifference>()))
+    if (one.effect == MirrorDifference::Effect::kRefuses &&
+        ((one.name == fmt::format("offsets:{}", kGroup) && has_moved) ||
+         (one.kind() == "stranded" && desk_.has_forced))) {
+      ++history_.reached["differences accepted"];
+      options.accepted.push_back(one.name);
+    }
+}
+
+Result<> Mirroring::promote(Site site, admin::PromotionOptions options, Duration first) {
   judge_.seals[options.which.mirror] = options.source != nullptr;
   return insist("promote", [&] {
+    judge_.accepted[options.which.mirror] = options.accepted;
     const Instant deadline = c_.in(first > Duration{} ? std::exchange(first, {}) : timeout());
     auto done = admin::promote_mirror(c_.task, c_.at(site), options, deadline);
+    if (!done && done.error().code == Errc::kRefused) accept_known_differences(site, options);
     if (!done) (void)mend(site, options.which.mirror, /*ends_stops=*/true);
     return done;
   });
@@ -94,7 +109,8 @@ Result<> Mirroring::promote(Site site, const admin::PromotionOptions& options, D
 admin::PromotionOptions Mirroring::sealing() const {
   return {.which = whole(),
           .source = &c_.at(at_),
-          .reverse = sites_.settings.on("mirror.from_end") ? "" : name_of(standby())};
+          .reverse = sites_.settings.on("mirror.from_end") ? "" : name_of(standby()),
+          .standstill = kStandstill};
 }
 
 std::vector<const Topic*> Mirroring::topics_to_promote() {
@@ -168,8 +184,8 @@ Result<> Mirroring::migrate() {
     }));
   }
   return insist("remove a mirror", [&] {
-    const Result<> removed = admin::remove_mirror(c_.task, c_.at(at_), mirror, soon());
-    return !removed && removed.error().code == Errc::kNotFound ? Result<>() : removed;
+    const auto removed = admin::remove_mirror(c_.task, c_.at(at_), mirror, soon(), {"stranded"});
+    return require(removed || removed.error().code == Errc::kNotFound);
   });
 }
 
@@ -184,7 +200,8 @@ Result<> Mirroring::await_copies() {
 }
 
 Result<> Mirroring::take_over() {
-  desk_.has_forced = true;
+  desk_.has_forced = judge_.has_forced = true;
+  desk_.owed.removed_incarnations.clear();
   history_.deletions.keeps_policies = false;
   admin::PromotionOptions options{.which = whole(), .is_forced = true};
   TRY(insist("force a promotion", [&]() -> Result<> {
@@ -233,7 +250,8 @@ Result<> Mirroring::rejoin() {
   std::vector<admin::RejoinedTopic> topics;
   TRY(insist("rejoin", [&]() -> Result<> {
     c_.at(standby()).prefer({});  // A new command knows nothing of lagging brokers.
-    topics = TRY(admin::rejoin_mirror(c_.task, c_.at(standby()), spec(), c_.in(timeout())));
+    const admin::RejoinOptions options{name_of(at_), name_of(at_)};
+    topics = TRY(admin::rejoin_mirror(c_.task, c_.at(standby()), options, c_.in(timeout()))).topics;
     return {};
   }));
   for (const admin::RejoinedTopic& topic : topics) {

@@ -29,7 +29,8 @@ Trial::Trial(const Procedure& procedure)
 // Among several brokers, a deposed leader of Kafka may report old ends and offsets.
 void Trial::vary_mirror(bool may_disguise) {
   if ((step_.amount & 2) != 0) spec_.prefix = std::string(kTrial) + "copy.";
-  if (may_disguise && has_third_switch()) spec_.source += kAsKafka;
+  if (may_disguise && has_third_switch())
+    spec_.source += c_.draws.hits(1, 2, "a managed source") ? kAsManaged : kAsKafka;
 }
 
 Result<> Trial::use_groups() {
@@ -356,7 +357,7 @@ Result<> Trial::move_consumers() {
 
 // The source deletes a group and a queue to read the topic again. A third group must stay.
 Result<> Trial::delete_groups() {
-  const std::string kept = name_ + "-kept";
+  const std::string kept = name_ + "-line\nfeed";
   const std::string gone = name_ + "-gone";
   const std::string queue = name_ + "-queue";
   client::GroupAdmin groups(c_.at(at_));
@@ -365,9 +366,7 @@ Result<> Trial::delete_groups() {
     const auto queues = TRY(client::QueueAdmin(c_.at(site)).states(c_.task, queue, soon()));
     return offsets.size() + queues.size();
   };
-  for (const std::string& group : {kept, gone})
-    TRY(insist("set an offset",
-               [&] { return groups.set_offsets(c_.task, group, {{at(at_), Offset(2)}}, soon()); }));
+  for (const std::string& group : {kept, gone}) TRY(set_offset(at_, group, Offset(2)));
   TRY(open_queue(at_, queue, Offset(2)));
   TRY(add_own());
   TRY(insist("see the groups copied", [&] { return require(count_at(to_).value_or(0) == 2U); }));
@@ -431,9 +430,9 @@ Result<> Trial::pause_late() {
     options.reverse = fmt::format("{}-{}", name_of(to_), name_);
     (void)admin::promote_mirror(c_.task, c_.at(to_), options, c_.in(timeout()));
   } else {
-    spec_.source = name_of(to_);
+    const admin::RejoinOptions back{name_, name_of(to_)};
     TRY(insist("rejoin",
-               [&] { return admin::rejoin_mirror(c_.task, c_.at(at_), spec_, c_.in(timeout())); }));
+               [&] { return admin::rejoin_mirror(c_.task, c_.at(at_), back, c_.in(timeout())); }));
   }
   // Among several brokers, a loss of metadata may have paused the new primary too.
   if (history_.find(at_, name_)->follows() && sites_.scenario.brokers == 2)

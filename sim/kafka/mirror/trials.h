@@ -25,6 +25,10 @@ class Trial : public Mirroring {
   Result<> keep_expired();
   Result<> pause_late();
 
+  // leftovers.cc
+  /// The amount chooses one of five stories.
+  Result<> leave_behind();
+
   // mistakes.cc
   Result<> make_mistakes();
   Result<> grant_rights();
@@ -68,6 +72,15 @@ class Trial : public Mirroring {
   Result<> read_at_copy(const std::string& group, Offset from);
   Result<> move_consumers();
   Result<> delete_groups();
+
+  // leftovers.cc
+  Result<> set_offset(Site site, const std::string& group, Offset offset);
+  Result<Offset> offset_at(Site site, const std::string& group);
+  Result<> commit_at_both();
+  Result<> go_on_committing();
+  Result<> trim_late();
+  Result<> forget_producer();
+  Result<> keep_copy();
 
   // mistakes.cc
   Result<> see_refused(std::string_view what, client::Cluster& by, const MirrorRequest& request);

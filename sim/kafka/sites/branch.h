@@ -77,7 +77,6 @@ struct Branch {
   size_t source_branch = 0;       ///< The earliest one that fits all that it has copied.
   Offset copied_from;             ///< Its end when it last began to follow.
   Offset accepted_below;          ///< An operator has accepted its gaps up to there.
-  Offset owed;                    ///< The source's end when a planned promotion began.
   Offset unfinished = kNoOffset;  ///< The first job that a queue of this copy still needs.
   bool is_given = false;  ///< Its copy was promoted under a seal, and it does not follow yet.
 

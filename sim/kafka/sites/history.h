@@ -58,9 +58,7 @@ struct Topic {
   bool was_outside = false;  ///< It was paused or stopped at some time.
   bool took_gap = false;     ///< An operator has accepted a gap at some time.
   Instant first_round = Instant::never();
-  std::optional<size_t> owed;   ///< The source's last commit when a planned promotion began.
-  int32_t owed_partitions = 0;  ///< Likewise.
-  int64_t moved_in = -1;        ///< The last `since` under which a local commit was stored.
+  int64_t moved_in = -1;  ///< The last `since` under which a local commit was stored.
 
   bool follows() const { return exists && mirror.follows(CopyOrigin::kMirror); }
   bool is_writable() const { return exists && !is_doomed && mirror.role == MirrorRole::kWritable; }

@@ -62,7 +62,7 @@ constexpr Row kProcedures[] = {
     {kM, "promote", call<&Mirroring::migrate>, kFollower, kRoles, kTurn, 6, "01", 1'000},
     {kM, "force", call<&Mirroring::force>, kFollower, kRoles, kTurn, 18, "0112", 1'200, true},
     {kM, "rejoin", call<&Mirroring::rejoin>, kMirrors, kRoles, kNone, 0},
-    {kM, "take_name", call<&Mirroring::take_name>, kFollower, kRoles, kNone, 0},
+    {kM, "take_name", call<&Mirroring::take_name>, kFollower, kRoles, kChore, 3},
 
     {kM, "tombstone", call<&Trial::miss_tombstone>, kFollower, 0, kEvent, 5, kOfTrials},
     {kM, "marker", call<&Trial::miss_marker>, kFollower, kRoles, kEvent, 3, "01234545"},
@@ -73,6 +73,7 @@ constexpr Row kProcedures[] = {
     {kM, "undelete", call<&Trial::undelete>, kFollower, 0, kEvent, 3},
     {kM, "cold", call<&Trial::cross_cold_gaps>, kStore, 0, kEvent, 4, "01"},
     {kM, "expired", call<&Trial::keep_expired>, kFollower, kRoles, kEvent, 2, kOfTrials},
+    {kM, "leftover", call<&Trial::leave_behind>, kFollower, 0, kEvent, 12, "01234"},
     {kM, "late_pause", call<&Trial::pause_late>, kFollower, kRoles, kEvent, 2, kOfTrials},
 
     {kT, "backup", call<&BackingUp::make>, kBackups, 0, kChore, 6, "012"},

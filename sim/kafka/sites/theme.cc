@@ -98,7 +98,8 @@ void SiteDraws::let_tombstones_expire() {
 void SiteDraws::draw_mirror() {
   s.stated["mirror.interval"] = ms(150, 600).ns;
   s.stated["mirror.own_retention"] = one_in(6);
-  if (one_in(5)) s.stated[one_in(3) ? "mirror.from_end" : "mirror.schemas"] = 1;
+  if (one_in(12)) s.stated["mirror.from_end"] = 1;
+  if (one_in(s.stated.contains("mirror.from_end") ? 2 : 7)) s.stated["mirror.schemas"] = 1;
   if (one_in(8)) s.stated["mirror.rate_bytes"] = one_of({20'000, 100'000});
   if (one_in(4)) s.stated["mirror.memory_bytes"] = 1 << 16;
   if (s.compaction && one_in(2)) let_tombstones_expire();

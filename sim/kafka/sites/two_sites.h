@@ -38,6 +38,8 @@ inline constexpr const char* kLoneSuperUser = "dba";
 // The file of a mirror's source has the name of a site, and may have these endings.
 /// The site offers the requests of an old Kafka.
 inline constexpr const char* kAsKafka = ".kafka";
+/// The same, but it hides its topic of offsets, and refuses to describe quotas and users.
+inline constexpr const char* kAsManaged = ".kafka.managed";
 inline constexpr const char* kAsApp = ".app";  ///< The login is kAppUser.
 
 class TwoSites {

@@ -1,6 +1,8 @@
 // The operations that concern only one cluster.
 #include "admin/mirror/mirrors.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <set>
 
@@ -67,6 +69,57 @@ Result<std::vector<std::string>> change_following(Task& task, const MirrorSite& 
   return names_of_topics(topics);
 }
 
+std::vector<MirrorDifference> differences_of_kind(MirrorReply comparison, std::string_view kind) {
+  std::erase_if(comparison.differences, [&](const auto& one) { return one.kind() != kind; });
+  return std::move(comparison.differences);
+}
+
+// Each would undo the other's changes.
+Result<> refuse_mutual_access(Task& task, const MirrorSite& site, const MirrorSpec& spec,
+                              const SourceIdentity& own) {
+  MirrorRequest request{.action = MirrorRequest::Action::kForks};
+  request.change.mirror.spec = spec;
+  const MirrorReply theirs = TRY(site.ask(task, request));
+  for (const MirrorStatus& status : theirs.mirrors)
+    if (const MirrorRecord& other = status.record;
+        other.source.cluster == own.cluster && other.spec.copies_access && !other.was_promoted)
+      return fail(Errc::kRefused, fmt::format("the source's mirror {} copies this cluster's users "
+                                              "and rules, so change them here, and use --no-access",
+                                              other.spec.name));
+  return {};
+}
+
+/// Lets `addition` begin, resume or end the copying of users and rules while topics follow. Either
+/// side may have revoked a right meanwhile, so the operator must accept any difference.
+Result<> change_access(Task& task, const MirrorSite& site, const Accepted& accepted,
+                       MirrorChange& addition) {
+  const MirrorSpec& spec = addition.mirror.spec;
+  if (!spec.copies_access && !is_accepted(accepted, {.name = "rights"})) return {};
+  const MirrorReply listed = TRY(site.list(task));
+  if (spec.copies_access && addition.mirror.source.is_taffrail)
+    TRY(refuse_mutual_access(task, site, spec, listed.identity));
+  const auto known = std::ranges::find_if(
+      listed.mirrors, [&](const MirrorStatus& one) { return one.record.spec.name == spec.name; });
+  if (known == listed.mirrors.end() ||
+      std::ranges::none_of(mirrored_topics(listed, spec.name), &MirroredTopic::follows) ||
+      (spec.copies_access && known->record.spec.copies_access && !known->record.was_promoted))
+    return {};
+  addition.is_forced = true;
+  addition.mirror.serial = known->record.serial;
+  if (!spec.copies_access) return {};
+  return site.await(task, [&]() -> Result<std::string> {
+    MirrorReply comparison = TRY(site.compare(task, spec.name, {}, 10_s));
+    if (comparison.identity.cluster.empty())
+      return "the clusters cannot be compared. " + text_of_waits(comparison.differences, {});
+    std::erase_if(comparison.differences, [](const auto& one) { return one.name != "rights"; });
+    for (MirrorDifference& one : comparison.differences)
+      one.effect = MirrorDifference::Effect::kRefuses;
+    TRY(refuse_losses(comparison.differences, accepted,
+                      "the source's users and rules would replace this cluster's"));
+    return "";
+  });
+}
+
 }  // namespace
 
 Result<MirrorReply> describe_mirrors(Task& task, client::Cluster& cluster, const std::string& name,
@@ -94,24 +147,64 @@ Result<> refuse_obstacles(const MirrorReply& check) {
 }
 
 Result<MirrorReply> add_mirror(Task& task, client::Cluster& cluster, const MirrorSpec& spec,
-                               Instant deadline) {
+                               Instant deadline, const Accepted& accepted) {
+  TRY(check_accepted(accepted));
   const MirrorSite site(cluster, deadline);
   MirrorReply check = TRY(check_mirror(task, cluster, spec, deadline));
+  const std::string removal =
+      is_accepted(accepted, {.name = "rights"}) ? take_removal_of_access(check) : "";
   TRY(refuse_obstacles(check));
-  TRY(site.change(task, {.kind = MirrorChange::Kind::kAdd, .mirror = {spec, check.identity}}));
+  MirrorChange addition{.kind = MirrorChange::Kind::kAdd, .mirror = {spec, check.identity}};
+  TRY(change_access(task, site, accepted, addition));
+  const bool resumes = addition.is_forced && spec.copies_access;
+  const MirrorReply added = TRY(site.change(task, std::move(addition)));
+  if (resumes && !added.mirrors.empty() && added.mirrors.front().record.was_promoted)
+    return fail(Errc::kFenced, "the mirror has changed meanwhile, and copies no users and rules");
   TRY(await_first_topics(task, site, spec.name, check));
+  if (!removal.empty())
+    check.remarks.push_back({MirrorRemark::Kind::kOutsideRounds, "", -1, removal});
   return check;
 }
 
-Result<> remove_mirror(Task& task, client::Cluster& cluster, const std::string& name,
-                       Instant deadline) {
+Result<std::vector<MirrorDifference>> compare_mirror(Task& task, client::Cluster& cluster,
+                                                     const MirrorSelection& which,
+                                                     Instant deadline) {
   const MirrorSite site(cluster, deadline);
-  TRY(site.list(task, name));
+  MirroredTopics topics;
+  if (!which.topics.empty()) topics = TRY(select_topics(TRY(site.list(task, which.mirror)), which));
+  return TRY(site.compare(task, which.mirror, topics, 30_s)).differences;
+}
+
+Result<std::vector<std::string>> remove_mirror(Task& task, client::Cluster& cluster,
+                                               const std::string& name, Instant deadline,
+                                               const Accepted& accepted) {
+  TRY(check_accepted(accepted));
+  const MirrorSite site(cluster, deadline);
+  const MirrorReply listed = TRY(site.list(task, name));
+  std::vector<std::string> warnings;
+  // Otherwise the cluster refuses, for a better reason.
+  if (std::ranges::none_of(mirrored_topics(listed), &MirroredTopic::follows)) {
+    // A source that has been shut down must leave time for the removal.
+    const auto comparison =
+        site.compare(task, name, {}, std::min(30_s, (deadline - site.now()) / 2));
+    if (!comparison && comparison.error().code != Errc::kUnsupported)
+      return std::unexpected(comparison.error());
+    if (comparison) {
+      TRY(refuse_losses(differences_of_kind(*comparison, "stranded"), accepted,
+                        "nothing would report these records any more"));
+      for (const MirrorDifference& one : comparison->differences)
+        if (one.name.empty() || one.kind() == "stranded") warnings.push_back(one.text);
+    }
+    if (std::ranges::any_of(listed.topics,
+                            [](const MirrorTopic& t) { return t.mirror.was_forced; }))
+      warnings.emplace_back(
+          "If the old source returns, --rejoin cannot inherit this mirror's options.");
+  }
   MirrorChange change{.kind = MirrorChange::Kind::kRemove};
   change.mirror.spec.name = name;
   const Result<MirrorReply> removed = site.change(task, std::move(change));
   // It existed, so an attempt whose response was lost has removed it.
-  if (removed || removed.error().code == Errc::kNotFound) return {};
+  if (removed || removed.error().code == Errc::kNotFound) return warnings;
   return std::unexpected(removed.error());
 }
 

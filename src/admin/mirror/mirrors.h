@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "admin/mirror/verdict.h"
 #include "client/metadata.h"
 #include "controller/mirror/messages.h"
 
@@ -29,16 +30,23 @@ Result<MirrorReply> check_mirror(Task& task, client::Cluster& cluster, const Mir
 /// Fails with kRefused, which lists them, if remarks of that check forbid adding the mirror.
 Result<> refuse_obstacles(const MirrorReply& check);
 /// Checks, adds or changes the mirror, and waits for its first topics. Returns the check's reply.
-/// Errors: also kRefused, which lists all obstacles; nothing is created then.
+/// Errors: also kRefused, which lists all obstacles; nothing is created then. Users and rules that
+/// differ are an obstacle to resuming their copying, unless that is `accepted`.
 Result<MirrorReply> add_mirror(Task& task, client::Cluster& cluster, const MirrorSpec& spec,
-                               Instant deadline);
-Result<> remove_mirror(Task& task, client::Cluster& cluster, const std::string& name,
-                       Instant deadline);
+                               Instant deadline, const Accepted& accepted = {});
+/// Returns warnings. Errors: also kRefused for records that only the old source has.
+Result<std::vector<std::string>> remove_mirror(Task& task, client::Cluster& cluster,
+                                               const std::string& name, Instant deadline,
+                                               const Accepted& accepted = {});
 
 struct MirrorSelection {
   std::string mirror = {};
   std::string topics = {};  ///< A pattern for the names in `cluster`; empty: the whole mirror.
 };
+/// Reads the source, and returns how `cluster` differs. Errors: also kUnsupported before 0.6.
+Result<std::vector<MirrorDifference>> compare_mirror(Task& task, client::Cluster& cluster,
+                                                     const MirrorSelection& which,
+                                                     Instant deadline);
 /// These two return the names of the topics.
 Result<std::vector<std::string>> pause_mirror(Task& task, client::Cluster& cluster,
                                               const MirrorSelection& which, Instant deadline);
@@ -54,7 +62,8 @@ struct PromotionOptions {
   bool is_forced = false;
   bool accepts_gap = false;
   bool is_dry_run = false;
-  Duration standstill = 10_s;  ///< How long the ends of an unsealed source must not move.
+  Accepted accepted = {};
+  Duration standstill = 10_s;  ///< How long the source's ends and offsets must not move.
   /// Called with a sentence at each step, and when the reason for a wait changes.
   std::function<void(Task&, const std::string&)> on_progress = nullptr;
 };
@@ -64,7 +73,8 @@ struct Promotion {
   std::vector<std::string> warnings = {};
 };
 /// Returns once every partition is writable. kTimedOut names what is missing. Errors: also kRefused
-/// for partitions that are incomplete or, unless it is forced, stopped or paused.
+/// for partitions that are incomplete or, unless it is forced, stopped or paused, and for
+/// differences that are not accepted.
 Result<Promotion> promote_mirror(Task& task, client::Cluster& cluster,
                                  const PromotionOptions& options, Instant deadline);
 /// Cancels a planned promotion, and then unseals the topics of `source` unless that is null.
@@ -85,10 +95,27 @@ struct RejoinedTopic {
   std::string source_mirror = {};              ///< The name of the other cluster's mirror.
   std::string source_file = {};                ///< That mirror's MirrorSpec::source.
 };
+/// Each option that is not set is that of the mirror by which the other cluster took over.
+struct RejoinOptions {
+  std::string name = {};
+  std::string source = {};
+  std::optional<std::string> topics = {};
+  std::optional<std::string> exclude = {};
+  std::optional<std::string> groups = {};
+  std::optional<bool> has_own_retention = {};
+  std::optional<bool> copies_access = {};
+  std::optional<int64_t> rate_bytes = {};
+  bool is_dry_run = false;
+};
+struct Rejoin {
+  MirrorSpec spec = {};
+  std::vector<RejoinedTopic> topics = {};  ///< After a dry run, only the names of those to seal.
+  std::vector<std::string> warnings = {};
+};
 /// `cluster` is an old primary. Seals its topics, adds the mirror, and lets those topics follow
 /// that end at the source's forks. Errors: also kRefused, without a change, if the source has not
 /// taken over from `cluster`.
-Result<std::vector<RejoinedTopic>> rejoin_mirror(Task& task, client::Cluster& cluster,
-                                                 const MirrorSpec& spec, Instant deadline);
+Result<Rejoin> rejoin_mirror(Task& task, client::Cluster& cluster, const RejoinOptions& options,
+                             Instant deadline);
 
 }  // namespace taffrail::admin

@@ -29,8 +29,9 @@ using SourceEnds = std::map<PartitionKey, Offset>;
 constexpr Duration kLagBeforeSeal = 5_s;
 /// Copied records may use schemas whose registrations never arrived.
 constexpr int32_t kSkippedSchemaIds = 10'000;
-constexpr const char* kAccessNotReversed =
-    "the reversed mirror copies no users and rules, because the source would lose some";
+/// A forced promotion waits no longer for its source.
+constexpr Duration kLastLookTime = 2_s;
+constexpr const char* kWouldLose = "the promotion would leave something behind";
 
 Result<> check_source_identity(Task& task, const MirrorSite& source, const MirrorRecord& mirror) {
   if (!mirror.source.is_taffrail)
@@ -67,6 +68,12 @@ Result<> refuse_if_halted(const MirroredTopic& topic) {
                                           topic.name, progress.reason));
 }
 
+bool has_lost_source(const MirroredTopic& topic) {
+  return std::ranges::any_of(topic.reports, [](const MirrorPartition& p) {
+    return p.state.stop != MirrorStop::kNone && p.state.stop != MirrorStop::kOtherCluster;
+  });
+}
+
 bool has_schemas_topic(const MirroredTopics& topics) {
   return std::ranges::count(topics, security::kSchemasTopic, &MirroredTopic::name) > 0;
 }
@@ -89,18 +96,27 @@ class Promoter {
     if (!following_.empty()) TRY(check_none_stays_sealed(task));
     if (!options_.reverse.empty()) TRY(prepare_reverse(task, selected));
     remarks_ = status().remarks;
-    if (following_.empty())
+    // A mirror may outlast its last following topic, which was kept or deleted.
+    if (following_.empty() && (status().record.is_finished || !is_whole()))
       here_.say(task, "the topics are promoted already");
     else
       TRY(options_.is_forced ? promote_by_force(task) : promote_as_planned(task));
-    warn_of_omissions(selected);
+    warn_of_omissions();
     if (!options_.is_dry_run) TRY(finish(task));
     return std::move(result_);
   }
 
  private:
   const MirrorStatus& status() const { return result_.before.mirrors.front(); }
-  void warn(std::string text) { result_.warnings.push_back(std::move(text)); }
+  bool is_whole() const { return options_.which.topics.empty(); }
+  void warn(std::string text) {
+    if (std::ranges::count(result_.warnings, text) == 0)
+      result_.warnings.push_back(std::move(text));
+  }
+  /// Whether it only keeps named copies that can never follow again.
+  bool only_keeps() const {
+    return options_.is_forced && !is_whole() && std::ranges::all_of(following_, has_lost_source);
+  }
 
   /// A topic that a rejoin has left sealed would serve its abandoned records on the new primary.
   Result<> check_none_stays_sealed(Task& task) {
@@ -121,24 +137,58 @@ class Promoter {
     return {};
   }
 
-  void warn_of_omissions(const MirroredTopics& selected) {
+  void warn_of_omissions() {
     using enum MirrorRemark::Kind;
-    const bool is_whole = options_.which.topics.empty();
+    const auto is_compared_too = [&](MirrorRemark::Kind kind) {
+      return kind == kMissingUser || kind == kMissingRight || kind == kSourceWritten ||
+             ((kind == kNameTaken || kind == kDiverged) && is_whole());
+    };
     for (const MirrorRemark& remark : remarks_)
-      if (remark.kind == kMissingUser || remark.kind == kMovedGroup || remark.kind == kNotCopied ||
-          remark.kind == kMissingRight || remark.kind == kSourceWritten ||
-          (remark.kind == kNameTaken && is_whole &&
-           std::ranges::count(selected, remark.subject, &MirroredTopic::name) == 0))
+      if (remark.kind == kMovedGroup || remark.kind == kNotCopied ||
+          (!has_compared_ && is_compared_too(remark.kind)))
         warn(remark.text);
-    if (!is_whole && status().record.spec.copies_access && !status().record.was_promoted)
+    const MirrorRecord& mirror = status().record;
+    if (!mirror.spec.copies_access || following_.empty() || only_keeps()) return;
+    if (!is_whole() && !mirror.was_promoted)
       warn("the first promotion ends the copying of users and rules, for the other topics too");
-    if (!following_.empty() && status().record.spec.copies_access && status().record.was_promoted)
+    if (mirror.was_promoted && !has_compared_)
       warn("users and rules have not been copied since the first promotion; compare them");
-    for (const MirroredTopic& topic : following_)
-      if (topic.mirror.gap_accepted > 0)
-        warn(
-            fmt::format("topic {} has an accepted gap, so it may lack records or keep deleted keys",
-                        topic.name));
+  }
+
+  /// Nothing from a cluster that still runs version 0.5.
+  Result<std::optional<MirrorReply>> compare(Task& task, Duration time, bool is_final_round) {
+    if (!can_compare_) return std::nullopt;
+    auto reply = here_.compare(task, name_, following_, time, is_final_round);
+    if (reply || reply.error().code != Errc::kUnsupported) return TRY(std::move(reply));
+    can_compare_ = false;
+    warn("the clusters were not compared, because this one runs a version before 0.6");
+    return std::nullopt;
+  }
+
+  /// Refuses what waiting cannot mend, while the source still takes writes.
+  Result<> compare_first(Task& task) {
+    for (int look = 0; look < 2; ++look) {
+      const Instant began = here_.now();
+      std::optional<MirrorReply> first;
+      TRY(here_.await(task, [&]() -> Result<std::string> {
+        first = TRY(compare(task, 30_s, false));
+        if (!first || !first->identity.cluster.empty() || options_.is_dry_run) return "";
+        return text_of_waits(first->differences, {});
+      }));
+      if (!first) return {};
+      TRY(refuse_losses(first->differences, options_.accepted, kWouldLose));
+      has_compared_ = true;
+      // A final round does not compare how the rules act, nor rules that it does not copy.
+      for (const MirrorDifference& one : first->differences)
+        if (one.kind() == "rights" && one.effect == MirrorDifference::Effect::kWarns)
+          warn(one.text);
+      if (!source_ || options_.is_dry_run) return {};
+      // Consumers without members show only by their commits, and writes must not wait for those.
+      standstill_.see(*first, following_, began, here_.now());
+      if (look > 0 || !standstill_.has_unfinished_group()) break;
+      TRY(here_.cluster().runtime().sleep_for(task, options_.standstill / 10));
+    }
+    return {};
   }
 
   Result<MirroredTopics> list_selected(Task& task) const {
@@ -159,12 +209,15 @@ class Promoter {
   }
 
   Result<> promote_as_planned(Task& task) {
+    TRY(compare_first(task));
     if (options_.is_dry_run) {
       const MirrorReply round = TRY(final_round(task));
       for (const MirrorRemark& remark : round.remarks) warn(remark.text);
+      for (const MirrorDifference& one : round.differences) warn(one.text);
       return {};
     }
-    for (MirroredTopics added = std::exchange(following_, {}); !added.empty();) {
+    MirroredTopics added = std::exchange(following_, {});
+    do {
       TRY(begin(task, added));
       TRY(await_small_lag(task));
       TRY(source_ ? seal_and_drain(task) : await_standstill(task));
@@ -172,7 +225,8 @@ class Promoter {
       added = TRY(list_selected(task));
       added = topics_where(
           added, [&](const MirroredTopic& t) { return t.follows() && !known.contains(t.id); });
-    }
+    } while (!added.empty());
+    for (const MirrorDifference& one : differences_) warn(one.text);
     return commit(task, {.kind = MirrorChangeKind::kPromote});
   }
 
@@ -216,25 +270,35 @@ class Promoter {
   /// The first rounds are short, so that the operator soon learns what they wait for.
   Result<MirrorReply> final_round(Task& task) {
     round_timeout_ms_ = std::min(round_timeout_ms_ * 2, 30'000);
-    const MirrorRequest request{.action = MirrorRequest::Action::kFinalRound,
-                                .mirror = name_,
-                                .topics = ids_of_topics(following_),
-                                .timeout_ms = round_timeout_ms_};
-    MirrorReply round = TRY(here_.ask(task, request));
+    auto compared = TRY(compare(task, Duration::from_ms(round_timeout_ms_), true));
+    MirrorReply round = compared
+                            ? *std::move(compared)
+                            : TRY(here_.ask(task, {.action = MirrorRequest::Action::kFinalRound,
+                                                   .mirror = name_,
+                                                   .topics = ids_of_topics(following_),
+                                                   .timeout_ms = round_timeout_ms_}));
     if (!round.mirrors.empty()) remarks_ = round.mirrors.front().remarks;
+    differences_ = round.differences;
     return round;
   }
 
-  /// Runs a round, and returns its obstacles. Without any, the copies reach to `ends`.
+  /// Runs a round, and returns what is to be waited for. Without that, the copies reach to `ends`.
   Result<std::string> copy_rest(Task& task, SourceEnds& ends) {
+    const Instant began = here_.now();
     const MirrorReply round = TRY(final_round(task));
-    ends.clear();
-    for (const MirroredTopic& topic : mirrored_topics(round)) {
+    // A topic that this round has created begins its promotion afterwards.
+    const MirroredTopics topics = topics_where(
+        mirrored_topics(round), [&](const MirroredTopic& t) { return serials_.contains(t.id); });
+    for (const MirroredTopic& topic : topics) {
       TRY(check_unchanged(topic));
       for (const MirrorPartition& p : topic.reports)
         ends[{topic.mirror.source_id, p.key.partition}] = p.end;
     }
-    return text_of_remarks(round.remarks, 3);
+    TRY(refuse_losses(round.differences, options_.accepted, kWouldLose));
+    if (!round.remarks.empty()) return text_of_remarks(round.remarks, 3);
+    const std::string moving = standstill_.see(round, topics, began, here_.now());
+    const std::string waits = text_of_waits(round.differences, options_.accepted);
+    return waits.empty() ? moving : waits;
   }
 
   /// The ends of `sealed` are final only while their roles have not changed.
@@ -286,19 +350,9 @@ class Promoter {
   }
 
   Result<> await_standstill(Task& task) {
-    const std::string rule = fmt::format("the source's topics must take no record for {} s",
-                                         options_.standstill.ms() / 1000);
-    SourceEnds last_ends;
-    Instant still_since = here_.now();
-    return here_.await(task, [&]() -> Result<std::string> {
-      const Instant began = here_.now();
+    return here_.await(task, [&] {
       SourceEnds ends;
-      const std::string missing = TRY(copy_rest(task, ends));
-      if (!missing.empty()) return missing;
-      if (ends == last_ends) return began - still_since >= options_.standstill ? "" : rule;
-      last_ends = ends;
-      still_since = here_.now();
-      return rule;
+      return copy_rest(task, ends);
     });
   }
 
@@ -342,8 +396,31 @@ class Promoter {
     return joined_up_to(10, names);
   }
 
+  /// The source may still answer. It may have paused retention since the last round.
+  void look_at_source(Task& task) {
+    for (const MirroredTopic& topic : following_)
+      if (topic.mirror.gap_accepted > 0)
+        warn(fmt::format(
+            "Topic {} has an accepted gap, so it may lack records or keep deleted keys.",
+            topic.name));
+    const Duration time = std::min(kLastLookTime, (here_.deadline() - here_.now()) / 3);
+    const auto seen = MirrorSite(here_.cluster(), here_.now() + time + 500_ms)
+                          .compare(task, name_, following_, time);
+    if (!seen || seen->identity.cluster.empty()) return;
+    has_compared_ = true;
+    for (const MirrorDifference& one : seen->differences)
+      if (!one.name.empty()) warn(one.text);
+    const auto unpaused = topics_by_id(mirrored_topics(*seen));
+    for (MirroredTopic& topic : following_) {
+      if (!unpaused.contains(topic.id)) continue;
+      topic.configs[std::string(kRetentionPausedConfig)] = kPauseOfSource;
+      warn(fmt::format("topic {} gets the source's pause of retention", topic.name));
+    }
+  }
+
   Result<> promote_by_force(Task& task) {
     announce_losses(task);
+    look_at_source(task);
     if (const std::string names = incomplete_partitions(following_); !names.empty()) {
       const std::string text = "a key may lack both its old and its new value in " + names;
       if (!options_.accepts_gap) return fail(Errc::kRefused, text + "; --accept-gap allows that");
@@ -351,13 +428,14 @@ class Promoter {
     }
     if (options_.is_dry_run) return {};
     MirrorChange change{.kind = MirrorChangeKind::kPromote, .is_forced = true};
+    if (only_keeps()) change.set_only_keeps();
     change.first_schema_id = TRY(first_unused_schema_id(task));
     return commit(task, std::move(change));
   }
 
   Result<int32_t> first_unused_schema_id(Task& task) const {
     const bool has_schemas = has_schemas_topic(following_);
-    if (!has_schemas && !copies_schemas(status().record.spec)) return 0;
+    if (!has_schemas && (only_keeps() || !copies_schemas(status().record.spec))) return 0;
     client::Cluster& cluster = here_.cluster();
     const std::string topic(security::kSchemasTopic);
     registry::Follower follower(cluster.runtime(), topic);
@@ -383,7 +461,9 @@ class Promoter {
 
   /// The serials are those that the checks were made for, and are never refreshed.
   Result<> commit(Task& task, MirrorChange change) {
-    const auto promoted = here_.change(task, std::move(change), name_, following_);
+    change.mirror.spec.name = name_;
+    change.topics.assign(following_.begin(), following_.end());
+    const auto promoted = here_.change(task, std::move(change));
     if (promoted) return {};
     if (is_temporary(promoted.error())) return std::unexpected(promoted.error());
     // An attempt whose response was lost may have promoted them.
@@ -463,10 +543,10 @@ class Promoter {
     Result<MirrorReply> check = check_mirror(task, source_->cluster(), spec, here_.deadline());
     if (!check) return fail(check.error(), "the source cannot follow this cluster");
     erase_remarks(*check, MirrorRemark::Kind::kNameTaken);
-    if (spec.copies_access && erase_remarks(*check, MirrorRemark::Kind::kNotCopied) && !is_in_use) {
-      may_lose_access_ = true;
-      if (options_.is_dry_run) warn(kAccessNotReversed);
-    }
+    // The final round copies it, unless the copying has ended. The comparison reports that.
+    if (const std::string removal = take_removal_of_access(*check);
+        !removal.empty() && status().record.was_promoted)
+      warn("At the old source: " + removal);
     if (const Result<> clear = refuse_obstacles(*check); !clear)
       return fail(clear.error(), "the source cannot follow this cluster");
     if (check->identity != result_.before.identity)
@@ -539,15 +619,8 @@ class Promoter {
                         copy.name, options_.reverse));
     }
     TRY(check_pauses(task, turning, promoted));
-    // The final round may have copied what this cluster lacked at the first check.
-    if (!turning.empty() && may_lose_access_) {
-      MirrorReply check =
-          TRY(check_mirror(task, source_->cluster(), reversed_.spec, here_.deadline()));
-      erase_remarks(check, MirrorRemark::Kind::kNameTaken);
-      reversed_.spec.copies_access = !erase_remarks(check, MirrorRemark::Kind::kNotCopied);
-      TRY(refuse_obstacles(check));
-      if (!reversed_.spec.copies_access) warn(kAccessNotReversed);
-    }
+    if (!turning.empty() && !is_whole())
+      warn("the old source now reserves the names that its mirror selects; create topics here");
     if (!turning.empty()) {
       MirrorChange addition{.kind = MirrorChangeKind::kAdd, .mirror = reversed_};
       addition.topics.push_back({.id = turning.front().id});
@@ -569,11 +642,14 @@ class Promoter {
   const std::string& name_;
   MirrorSite here_;
   std::optional<MirrorSite> source_;
-  MirroredTopics following_;            ///< The topics that this attempt promotes.
-  std::map<TopicId, int64_t> serials_;  ///< Their serials in a planned promotion.
-  std::vector<MirrorRemark> remarks_;   ///< Those of the newest round.
+  MirroredTopics following_;                   ///< The topics that this attempt promotes.
+  std::map<TopicId, int64_t> serials_;         ///< Their serials in a planned promotion.
+  std::vector<MirrorRemark> remarks_;          ///< Those of the newest round.
+  std::vector<MirrorDifference> differences_;  ///< Likewise.
   MirrorRecord reversed_;
-  bool may_lose_access_ = false;  ///< The source had users or rules that this cluster lacked.
+  Standstill standstill_{options_.standstill, options_.source != nullptr, options_.accepted};
+  bool can_compare_ = true;
+  bool has_compared_ = false;
   int32_t round_timeout_ms_ = 2000;
   Promotion result_;
 };
@@ -605,6 +681,7 @@ Result<> unseal_originals(Task& task, const MirrorSite& source, const MirroredTo
 Result<Promotion> promote_mirror(Task& task, client::Cluster& cluster,
                                  const PromotionOptions& options, Instant deadline) {
   if (options.which.mirror.empty()) return fail(Errc::kInvalid, "the mirror needs a name");
+  TRY(check_accepted(options.accepted));
   if (options.is_forced && options.source != nullptr)
     return fail(Errc::kInvalid, "a forced promotion does not seal the source");
   if (!options.reverse.empty() && options.source == nullptr)

@@ -71,19 +71,29 @@ bool has_only_fallen_behind(const MirroredTopic& ours, const MirroredTopic& copy
 
 class Rejoiner {
  public:
-  Rejoiner(client::Cluster& cluster, const MirrorSpec& spec, Instant deadline)
-      : spec_(spec), here_(cluster, deadline) {}
+  Rejoiner(client::Cluster& cluster, const RejoinOptions& options, Instant deadline)
+      : options_(options), here_(cluster, deadline) {}
 
-  Result<std::vector<RejoinedTopic>> run(Task& task) {
+  Result<Rejoin> run(Task& task) {
+    const MirrorReply before = TRY(describe_mirrors(task, here_.cluster(), "", here_.deadline()));
+    TRY(inherit_options(task, before));
     check_ = TRY(check_mirror(task, here_.cluster(), spec_, here_.deadline()));
     for (const MirrorTopic& topic : check_.topics) names_.insert(topic.name);
     for (const MirrorRemark& remark : check_.remarks)
       if (remark.kind == MirrorRemark::Kind::kNameTaken) names_.insert(remark.subject);
     erase_remarks(check_, MirrorRemark::Kind::kNameTaken);
-    TRY(refuse_obstacles(check_));
-    const MirrorReply before = TRY(describe_mirrors(task, here_.cluster(), "", here_.deadline()));
+    if (std::string removal = take_removal_of_access(check_); !removal.empty())
+      result_.warnings.push_back(std::move(removal));
+    if (const Result<> clear = refuse_obstacles(check_); !clear)
+      return spec_.copies_access && !options_.copies_access
+                 ? fail(clear.error(), "the mirror inherits --access, unless you add --no-access")
+                 : std::unexpected(clear.error());
     TRY(here_.await(task, [&] { return read_forks(task, before.identity); }));
     MirroredTopics sealed = TRY(topics_to_seal(task, before));
+    if (options_.is_dry_run) {
+      for (const MirroredTopic& topic : sealed) report({.name = topic.name});
+      return std::move(result_);
+    }
     TRY(here_.change(task, {.kind = MirrorChange::Kind::kSeal, .is_forced = true}, "", sealed));
     sealed = TRY(here_.await_seals(task, sealed));
     MirroredTopics turning;
@@ -102,14 +112,53 @@ class Rejoiner {
     for (const MirroredTopic& earlier : mirrored_topics(before, spec_.name))
       if (earlier.follows()) turning.push_back(earlier);
     TRY(await_verdicts(task, turning));
-    return std::move(verdicts_);
+    return std::move(result_);
   }
 
  private:
-  Result<std::string> read_forks(Task& task, const SourceIdentity& own) {
+  Result<MirrorReply> describe_source(Task& task) const {
     MirrorRequest request{.action = MirrorRequest::Action::kForks};
     request.change.mirror.spec = spec_;
-    const MirrorReply forks = TRY(here_.ask(task, request));
+    return here_.ask(task, request);
+  }
+
+  /// The options belong to the pair of sites. They are those of a rejoin that is being repeated,
+  /// or else of the mirror that took over, or else of the last mirror of this name here.
+  Result<> inherit_options(Task& task, const MirrorReply& own) {
+    spec_ = {.name = options_.name, .source = options_.source, .topics = ".*", .groups = ".*"};
+    const MirrorReply theirs = TRY(describe_source(task));
+    const MirrorRecord* model = nullptr;
+    for (const MirrorStatus& status : theirs.mirrors)
+      if (const MirrorRecord& one = status.record; one.source.cluster == own.identity.cluster &&
+                                                   one.was_promoted && one.spec.prefix.empty() &&
+                                                   (model == nullptr || one.serial > model->serial))
+        model = &one;
+    for (const MirrorStatus& status : own.mirrors)
+      if (status.record.spec.name == spec_.name && status.record.spec.prefix.empty() &&
+          (model == nullptr ||
+           std::ranges::any_of(mirrored_topics(own, spec_.name), &MirroredTopic::follows)))
+        model = &status.record;
+    const MirrorSpec pair = model == nullptr ? spec_ : model->spec;
+    spec_.topics = options_.topics.value_or(pair.topics);
+    spec_.exclude = options_.exclude.value_or(pair.exclude);
+    spec_.groups = options_.groups.value_or(pair.groups);
+    spec_.has_own_retention = options_.has_own_retention.value_or(pair.has_own_retention);
+    spec_.copies_access = options_.copies_access.value_or(pair.copies_access);
+    spec_.rate_bytes = options_.rate_bytes.value_or(pair.rate_bytes);
+    if (model != nullptr) return {};
+    const std::string text =
+        "The other cluster has no promoted mirror of this one, so no options are inherited";
+    result_.warnings.push_back(text + ".");
+    // A switch back would restore the rights that the other cluster has revoked.
+    if (!options_.copies_access)
+      if (const auto ours = here_.ask(task, {.action = MirrorRequest::Action::kAccess});
+          ours ? !ours->access.rules.empty() : is_temporary(ours.error()))
+        return fail(Errc::kRefused, text + ". Give them again, with --access or --no-access");
+    return {};
+  }
+
+  Result<std::string> read_forks(Task& task, const SourceIdentity& own) {
+    const MirrorReply forks = TRY(describe_source(task));
     if (forks.identity != check_.identity)
       return fail(Errc::kFenced, "the source's file has changed meanwhile");
     copies_.clear();
@@ -184,25 +233,24 @@ class Rejoiner {
   void report(RejoinedTopic verdict) {
     verdict.source_mirror = their_mirror_.name;
     verdict.source_file = their_mirror_.source;
-    verdicts_.push_back(std::move(verdict));
+    result_.topics.push_back(std::move(verdict));
   }
 
-  const MirrorSpec& spec_;
+  const RejoinOptions& options_;
+  Rejoin result_;
+  MirrorSpec& spec_ = result_.spec;
   MirrorSite here_;
   MirrorReply check_;
   std::set<std::string> names_;                  ///< The source's topics that match the filters.
   std::map<std::string, MirroredTopic> copies_;  ///< Empty for a topic that never had a role.
   MirrorSpec their_mirror_;
-  std::vector<RejoinedTopic> verdicts_;
 };
 
 }  // namespace
 
-Result<std::vector<RejoinedTopic>> rejoin_mirror(Task& task, client::Cluster& cluster,
-                                                 const MirrorSpec& spec, Instant deadline) {
-  if (!spec.prefix.empty() || spec.from != MirrorFrom::kStart)
-    return fail(Errc::kInvalid, "--rejoin takes neither --prefix nor --from");
-  return Rejoiner(cluster, spec, deadline).run(task);
+Result<Rejoin> rejoin_mirror(Task& task, client::Cluster& cluster, const RejoinOptions& options,
+                             Instant deadline) {
+  return Rejoiner(cluster, options, deadline).run(task);
 }
 
 }  // namespace taffrail::admin

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "admin/health/checks.h"
 #include "admin/mirror/mirrors.h"
@@ -57,13 +58,26 @@ void judge_rounds(const MirrorStatus& status, Findings& findings) {
   bool expects_rounds = !status.record.is_paused && !status.record.is_finished;
   if (status.record.spec.copies_access && status.record.was_promoted && !status.record.is_finished)
     findings.note("not mirrored", where,
-                  "users and rules are no longer copied, because a topic was promoted");
+                  "users and rules are no longer copied, because a topic was promoted; "
+                  "`taffrail mirror add --access` resumes that");
+  std::set<std::string_view> differing;
+  for (const MirrorRemark& remark : status.remarks)
+    if (remark.kind == kDiverged && !remark.subject.empty()) differing.insert(remark.subject);
   for (const MirrorRemark& remark : status.remarks) {
     const std::string text = printable(remark.text);
     const bool is_late = status.round_age_ms > kMirrorLagMax.ms() ||
                          (status.round_age_ms < 0 && remark.kind == kSourceFailed);
     if (remark.kind == kSourceWritten)
       findings.bad("source written after promotion", printable(remark.subject), text);
+    else if (remark.kind == kDiverged)
+      findings.bad("not mirrored", where, text);
+    else if (differing.contains(remark.subject))
+      continue;
+    else if (remark.kind == kSourceFailed && status.record.is_finished)
+      findings.note("old source not checked", where,
+                    text +
+                        " Records that it has taken since the promotion may go unreported. "
+                        "If it is gone for good, remove the mirror");
     else if (remark.kind == kMissingRight)
       findings.bad("not mirrored", where, text);
     else if (remark.kind == kNotCopied || remark.kind == kNameTaken)

@@ -46,6 +46,19 @@ Result<MirrorReply> MirrorSite::list(Task& task, const std::string& mirror) cons
   return ask(task, {.action = MirrorRequest::Action::kList, .mirror = mirror, .timeout_ms = 4000});
 }
 
+Result<MirrorReply> MirrorSite::compare(Task& task, const std::string& mirror,
+                                        const MirroredTopics& topics, Duration time,
+                                        bool is_final_round) const {
+  auto reply = ask(task, {.action = MirrorRequest::Action::kCompare,
+                          .mirror = mirror,
+                          .topics = ids_of_topics(topics),
+                          .timeout_ms = static_cast<int32_t>(time.ms()),
+                          .is_final_round = is_final_round});
+  if (reply || client::kafka_code(reply.error()) != protocol::ErrorCode::kInvalidRequest)
+    return reply;
+  return fail(Errc::kUnsupported, "comparing the clusters needs Taffrail 0.6 or later");
+}
+
 Result<std::vector<client::TopicView>> MirrorSite::list_topics(Task& task) const {
   std::vector<client::TopicView> topics;
   TRY(await(task, [&]() -> Result<std::string> {
@@ -203,6 +216,17 @@ bool needs_own_pause(const MirroredTopic& sealed, const MirroredTopic& copy) {
 
 bool erase_remarks(MirrorReply& reply, MirrorRemark::Kind kind) {
   return std::erase_if(reply.remarks, [&](const MirrorRemark& r) { return r.kind == kind; }) > 0;
+}
+
+std::string take_removal_of_access(MirrorReply& check) {
+  const auto found = std::ranges::find_if(check.remarks, [](const MirrorRemark& remark) {
+    return remark.kind == MirrorRemark::Kind::kNotCopied &&
+           remark.text.starts_with(kRemovalOfAccess);
+  });
+  if (found == check.remarks.end()) return "";
+  std::string text = std::move(found->text);
+  check.remarks.erase(found);
+  return text;
 }
 
 std::string text_of_remarks(const std::vector<MirrorRemark>& remarks, size_t most) {

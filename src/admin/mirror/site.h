@@ -28,6 +28,9 @@ class MirrorSite {
   Result<MirrorReply> ask(Task& task, MirrorRequest request) const;
   /// An empty `mirror` stands for all. Otherwise the reply has exactly that mirror.
   Result<MirrorReply> list(Task& task, const std::string& mirror = {}) const;
+  /// Sends kCompare about `topics`, or about all if there are none. Errors: also kUnsupported.
+  Result<MirrorReply> compare(Task& task, const std::string& mirror, const MirroredTopics& topics,
+                              Duration time, bool is_final_round = false) const;
   /// All topics, from a broker that has just caught up with the metadata.
   Result<std::vector<client::TopicView>> list_topics(Task& task) const;
   Result<MirrorReply> change(Task& task, MirrorChange wanted) const;
@@ -66,6 +69,8 @@ MirroredTopic following_from_forks(MirroredTopic sealed, const MirroredTopic& co
 bool needs_own_pause(const MirroredTopic& sealed, const MirroredTopic& copy);
 /// Returns whether there were any.
 bool erase_remarks(MirrorReply& reply, MirrorRemark::Kind kind);
+/// Takes the list of what only the checked cluster has out of `check`. Empty if there is none.
+std::string take_removal_of_access(MirrorReply& check);
 /// Joins the first `most` texts, without a final stop.
 std::string text_of_remarks(const std::vector<MirrorRemark>& remarks, size_t most);
 

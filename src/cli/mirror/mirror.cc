@@ -1,4 +1,4 @@
-// taffrail mirror add | ls | show | pause | resume | promote | unseal | rm.
+// taffrail mirror add | ls | show | diff | pause | resume | promote | unseal | rm.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -24,13 +24,20 @@ using admin::MirrorProgress;
 constexpr const char* kMirrorFromWords[] = {"start", "end", "fork"};
 
 struct MirrorAdd {
-  MirrorSpec spec{.topics = ".*"};
-  std::optional<std::string> groups;
+  admin::RejoinOptions given;
+  MirrorSpec spec;
   std::string from = "start";
-  std::string retention = "source";
-  std::string rate = "0";
+  std::optional<std::string> retention;
+  std::optional<std::string> rate;
+  bool copies_access = false;
+  bool omits_access = false;
   bool rejoins = false;
-  bool is_dry_run = false;
+  admin::Accepted accepted;
+};
+
+struct MirrorRemove {
+  std::string name;
+  admin::Accepted accepted;
 };
 
 struct MirrorShow {
@@ -68,6 +75,11 @@ Result<> print_mirror_remarks(Task& task, Out& out, const std::vector<MirrorRema
   return {};
 }
 
+Result<> print_mirror_warnings(Task& task, Out& out, const std::vector<std::string>& warnings) {
+  for (const std::string& text : warnings) TRY(out.note(task, "warning: " + printable(text)));
+  return {};
+}
+
 Result<> print_changed_topics(Task& task, Out& out, const std::string& state,
                               const Result<std::vector<std::string>>& names) {
   if (!names) return std::unexpected(names.error());
@@ -100,9 +112,25 @@ std::string rescue_commands(const admin::RejoinedTopic& topic, const MirrorReply
       kMirrorFromWords[static_cast<size_t>(topic.rescue_from)], removal, prefix);
 }
 
-Result<> run_rejoin(Task& task, Out& out, client::Cluster& cluster, const MirrorSpec& spec,
-                    Instant deadline) {
-  const auto topics = TRY(admin::rejoin_mirror(task, cluster, spec, deadline));
+/// The options as a command line has them.
+std::string flags_of_mirror(const MirrorSpec& spec) {
+  std::string text = fmt::format("--topics '{}' --groups '{}'", spec.topics, spec.groups);
+  if (!spec.exclude.empty()) text += fmt::format(" --exclude '{}'", spec.exclude);
+  if (spec.has_own_retention) text += " --retention own";
+  if (spec.rate_bytes > 0) text += fmt::format(" --rate {}", spec.rate_bytes);
+  return printable(spec.copies_access ? text + " --access" : text);
+}
+
+Result<> run_rejoin(Task& task, Out& out, client::Cluster& cluster,
+                    const admin::RejoinOptions& options, Instant deadline) {
+  const auto [spec, topics, warnings] = TRY(admin::rejoin_mirror(task, cluster, options, deadline));
+  TRY(out.note(task, "note: the mirror's options are " + flags_of_mirror(spec)));
+  TRY(print_mirror_warnings(task, out, warnings));
+  if (options.is_dry_run) {
+    std::vector<std::string> names;
+    for (const admin::RejoinedTopic& topic : topics) names.push_back(topic.name);
+    return print_changed_topics(task, out, "to be sealed", names);
+  }
   MirrorRequest request{.action = MirrorRequest::Action::kForks};
   request.change.mirror.spec = spec;
   const MirrorReply other = TRY(admin::ask_about_mirrors(task, cluster, request, deadline));
@@ -130,10 +158,10 @@ Result<> run_rejoin(Task& task, Out& out, client::Cluster& cluster, const Mirror
 Result<ExitCode> mirror_add(Task& task, Session& session, const MirrorAdd& o) {
   return with_mirrors(task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<> {
     Out& out = session.out;
-    if (o.rejoins) return run_rejoin(task, out, cluster, o.spec, deadline);
+    if (o.rejoins) return run_rejoin(task, out, cluster, o.given, deadline);
     const MirrorReply found =
-        TRY(o.is_dry_run ? admin::check_mirror(task, cluster, o.spec, deadline)
-                         : admin::add_mirror(task, cluster, o.spec, deadline));
+        TRY(o.given.is_dry_run ? admin::check_mirror(task, cluster, o.spec, deadline)
+                               : admin::add_mirror(task, cluster, o.spec, deadline, o.accepted));
     Table table{{"KIND", "NAME", "PARTITIONS"}, {}};
     for (const MirrorTopic& topic : found.topics)
       table.rows.push_back({std::string("topic"), topic.name, int64_t{topic.partitions}});
@@ -143,10 +171,11 @@ Result<ExitCode> mirror_add(Task& task, Session& session, const MirrorAdd& o) {
     TRY(out.rows(task, table, is_refused ? "" : "the source has no matching topic yet"));
     TRY(print_mirror_remarks(task, out, found.remarks));
     if (is_refused)
-      return fail(Errc::kRefused, o.is_dry_run ? "the mirror cannot be added"
-                                               : "the mirror was added, but lacks some topics");
+      return fail(Errc::kRefused, o.given.is_dry_run
+                                      ? "the mirror cannot be added"
+                                      : "the mirror was added, but lacks some topics");
     return out.say(task, fmt::format("mirror {} {} cluster {}", o.spec.name,
-                                     o.is_dry_run ? "would follow" : "follows",
+                                     o.given.is_dry_run ? "would follow" : "follows",
                                      printable(found.identity.cluster)));
   });
 }
@@ -255,10 +284,25 @@ Result<ExitCode> mirror_unseal(Task& task, Session& session, const std::string& 
   });
 }
 
-Result<ExitCode> mirror_rm(Task& task, Session& session, const std::string& name) {
+Result<ExitCode> mirror_diff(Task& task, Session& session, const admin::MirrorSelection& which) {
   return with_mirrors(task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<> {
-    TRY(admin::remove_mirror(task, cluster, name, deadline));
-    return session.out.fields(task, {{"removed", name}});
+    constexpr const char* kEffects[] = {"warns", "waits", "refuses"};
+    const auto differences = TRY(admin::compare_mirror(task, cluster, which, deadline));
+    Table table{{"PROMOTION", "NAME", "DIFFERENCE"}, {}};
+    for (const MirrorDifference& one : differences)
+      table.rows.push_back({std::string(kEffects[static_cast<size_t>(one.effect)]),
+                            text_or_null(one.name), one.text});
+    TRY(session.out.rows(task, table, "the clusters do not differ"));
+    if (admin::refuse_losses(differences, {}, "")) return {};
+    return fail(Errc::kRefused, "a planned promotion or the mirror's removal would be refused");
+  });
+}
+
+Result<ExitCode> mirror_rm(Task& task, Session& session, const MirrorRemove& o) {
+  return with_mirrors(task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<> {
+    const auto warnings = TRY(admin::remove_mirror(task, cluster, o.name, deadline, o.accepted));
+    TRY(print_mirror_warnings(task, session.out, warnings));
+    return session.out.fields(task, {{"removed", o.name}});
   });
 }
 
@@ -300,7 +344,7 @@ Result<> run_promotion(Task& task, Out& out, client::Cluster& cluster,
   for (const MirrorTopic& topic : done->after.topics)
     promoted.rows.push_back({topic.name, std::string("promoted"), int64_t{topic.partitions}});
   TRY(out.rows(task, options.is_dry_run ? table_of_mirrored_topics(done->before) : promoted));
-  for (const std::string& text : done->warnings) TRY(out.note(task, "warning: " + printable(text)));
+  TRY(print_mirror_warnings(task, out, done->warnings));
   if (options.is_dry_run) return out.say(task, "nothing was promoted");
   if (!done->before.mirrors.front().record.spec.prefix.empty()) return {};
   return out.say(task, "restart the clients with this cluster's address");
@@ -337,44 +381,64 @@ void declare_mirror_selection(Subcommand c, admin::MirrorSelection& which) {
       .not_empty("leave --topics out to select all topics");
 }
 
+Flag declare_accepted(Subcommand c, admin::Accepted& accepted) {
+  return c.option("--accept", accepted,
+                  "Go on despite the difference that `mirror diff` gives this name; repeatable");
+}
+
 void declare_mirror_add(Subcommand c) {
   MirrorAdd& o = c.runs(&mirror_add);
-  declare_mirror_name(c, o.spec.name);
-  c.option("--source", o.spec.source,
+  declare_mirror_name(c, o.given.name);
+  c.option("--source", o.given.source,
            "Connect by the file SOURCE.properties in mirror.sources_dir (default: NAME)")
       .not_empty("the source needs a name");
-  c.option("--topics", o.spec.topics, "Copy the topics that match this regular expression")
-      .not_empty("leave --topics out to copy all topics")
-      .shows_default();
-  c.option("--exclude", o.spec.exclude, "Leave out the topics that match this regular expression");
-  c.option("--groups", o.groups,
+  c.option("--topics", o.given.topics,
+           "Copy the topics that match this regular expression (default: all)")
+      .not_empty("leave --topics out to copy all topics");
+  c.option("--exclude", o.given.exclude, "Leave out the topics that match this regular expression");
+  c.option("--groups", o.given.groups,
            "Copy the offsets of the groups and queues that match (default: all; '' for none)");
   c.option("--prefix", o.spec.prefix, "Put this text before the names of the copies");
   c.option("--from", o.from, "Where the copies of existing topics begin")
       .one_of({"start", "end", "fork"})
       .shows_default();
-  c.option("--retention", o.retention, "Delete records when the source does, or by own configs")
-      .one_of({"source", "own"})
-      .shows_default();
+  c.option("--retention", o.retention,
+           "Delete records when the source does (the default), or by own configs")
+      .one_of({"source", "own"});
   c.option("--rate", o.rate, "Most bytes for each broker and second, such as 100MiB (0: no limit)");
-  c.flag("--access", o.spec.copies_access, "Make users, rules and quotas equal to the source's")
+  c.flag("--access", o.copies_access, "Make users, rules and quotas equal to the source's")
       .excludes("--prefix");
-  c.flag("--dry-run", o.is_dry_run, "Check the source, and list what would be copied");
+  c.flag("--dry-run", o.given.is_dry_run, "Check the source, and list what would be copied");
   c.flag("--rejoin", o.rejoins, "On an old primary: end writes here, and follow the new primary")
-      .excludes("--dry-run")
       .excludes("--prefix")
       .excludes("--from");
+  c.flag("--no-access", o.omits_access, "End --access, or do not inherit it with --rejoin")
+      .excludes("--access");
+  declare_accepted(c, o.accepted).needs("--access").excludes("--rejoin").excludes("--dry-run");
   c.after_parsing([&o](Parsed&) -> Result<> {
+    admin::RejoinOptions& given = o.given;
+    if (given.source.empty()) given.source = given.name;
+    if (o.retention) given.has_own_retention = o.retention == "own";
+    if (o.copies_access || o.omits_access) given.copies_access = o.copies_access;
+    if (o.omits_access) o.accepted = {"rights"};
+    if (o.rate)
+      given.rate_bytes =
+          parse_java_number<int64_t>(without_unit(*o.rate, BaseUnit::kBytes).value_or(""))
+              .value_or(-1);
+    o.spec = {.name = given.name,
+              .source = given.source,
+              .topics = given.topics.value_or(".*"),
+              .exclude = given.exclude.value_or(""),
+              .groups = given.groups.value_or(".*"),
+              .prefix = o.spec.prefix,
+              .has_own_retention = given.has_own_retention.value_or(false),
+              .copies_access = o.copies_access,
+              .rate_bytes = given.rate_bytes.value_or(0)};
+    if (o.from != "start") o.spec.from = o.from == "end" ? MirrorFrom::kEnd : MirrorFrom::kFork;
     for (const std::string& pattern : {o.spec.topics, o.spec.exclude})
       if (pattern.contains(',') && pattern.find_first_of("{[") == std::string::npos)
         return fail(Errc::kInvalid,
                     "no topic's name has a comma; separate names with |, as in 'a|b'");
-    if (o.spec.source.empty()) o.spec.source = o.spec.name;
-    o.spec.groups = o.groups.value_or(".*");
-    if (o.from != "start") o.spec.from = o.from == "end" ? MirrorFrom::kEnd : MirrorFrom::kFork;
-    o.spec.has_own_retention = o.retention == "own";
-    const std::string rate = without_unit(o.rate, BaseUnit::kBytes).value_or("");
-    o.spec.rate_bytes = parse_java_number<int64_t>(rate).value_or(-1);
     if (o.spec.rate_bytes >= 0) return {};
     return fail(Errc::kInvalid, "--rate takes a number of bytes, such as 100MiB");
   });
@@ -412,6 +476,7 @@ void declare_mirror_promote(Subcommand c) {
       .excludes("--force")
       .excludes("--reverse")
       .excludes("--dry-run");
+  declare_accepted(c, o.options.accepted).excludes("--force").excludes("--cancel");
   c.flag("--yes", o.is_confirmed, "Confirm that copying ends");
   c.after_parsing([&o](Parsed&) -> Result<> {
     if (o.is_confirmed || o.cancels || o.options.is_dry_run) return {};
@@ -431,6 +496,8 @@ void add_mirror(Subcommand root) {
   MirrorShow& shown = show.runs(&mirror_show);
   declare_mirror_name(show, shown.name);
   show.flag("--partitions", shown.lists_partitions, "List each partition");
+  const Subcommand diff = mirror.add("diff", "Compare this cluster with the mirror's source");
+  declare_mirror_selection(diff, diff.runs(&mirror_diff));
   const Subcommand pause = mirror.add("pause", "Stop copying for a while");
   declare_mirror_selection(pause, pause.runs(&mirror_pause));
   declare_mirror_resume(mirror.add("resume", "Continue to copy paused or stopped topics"));
@@ -443,7 +510,9 @@ void add_mirror(Subcommand root) {
   unseal.confirms("Confirm that no other cluster takes their writes",
                   [] { return "if their copies are promoted, two clusters then take writes"; });
   const Subcommand rm = mirror.add("rm", "Remove a mirror that no topic follows", {"delete"});
-  declare_mirror_name(rm, rm.runs(&mirror_rm));
+  MirrorRemove& removal = rm.runs(&mirror_rm);
+  declare_mirror_name(rm, removal.name);
+  declare_accepted(rm, removal.accepted);
 }
 
 }  // namespace taffrail::cli

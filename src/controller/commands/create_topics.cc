@@ -15,6 +15,7 @@
 #include "controller/configs/setting_keys.h"
 #include "controller/configs/topic_limits.h"
 #include "controller/image/assignments.h"
+#include "controller/mirror/filters.h"
 #include "controller/roles.h"
 #include "controller/schemas_topic.h"
 
@@ -168,8 +169,7 @@ OrRefusal<TopicRecord> create_one(const ClusterImage& image, NewTopic topic, Nam
   if (const auto other = names.colliding(topic.name))
     return refuse(ErrorCode::kInvalidTopicException,
                   fmt::format("Topic '{}' collides with existing topic: {}", topic.name, *other));
-  if (const auto why = shape_schemas_topic(image, topic))
-    return refuse(ErrorCode::kPolicyViolation, *why);
+  if (const auto why = shape_schemas_topic(topic)) return refuse(ErrorCode::kPolicyViolation, *why);
 
   TopicRecord record;
   record.name = topic.name;
@@ -195,6 +195,7 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
   Names names(image);
   BrokerLoads loads;
   TopicLimits limits(image, context.static_configs);
+  const ReservedNames reserved(image);
   int64_t budget = kNewPartitionsMax;
   for (const NewTopic& topic : command.topics) {
     ItemReply& reply = out.reply.items.emplace_back();
@@ -210,6 +211,10 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
     }
     // The budget bounds the work of placing, so it also counts what the limits refuse.
     budget -= static_cast<int64_t>(made->partitions.size());
+    if (auto why = reserved.refusal(topic.name)) {
+      refuse(reply, ErrorCode::kPolicyViolation, *std::move(why));
+      continue;
+    }
     if (const Result<> admitted = limits.admit_topic(*made); !admitted) {
       refuse(reply, ErrorCode::kPolicyViolation, admitted.error().message);
       continue;

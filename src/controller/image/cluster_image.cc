@@ -202,6 +202,7 @@ std::vector<MetadataRecord> ClusterImage::later_records() const {
   for (const auto& [principal, time] : accounts_.logouts)
     records.emplace_back(SetLogout{principal, time});
   for (const auto& [name, mirror] : mirrors_) records.emplace_back(mirror);
+  for (const auto& [name, findings] : mirror_findings_) records.emplace_back(findings);
   if (mirror_floors_ != MirrorFloors{}) records.emplace_back(mirror_floors_);
   for (const auto& [key, value] : archive_items_) records.emplace_back(SetArchiveItem{key, value});
   for (const auto& [id, topic] : topics_)

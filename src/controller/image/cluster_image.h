@@ -332,7 +332,8 @@ using MetadataRecord =
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
                  SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound,
                  SetReplicationFactor, DeletedTopic, Departure, SetFirstTerm, SetLogout,
-                 MirrorRecord, RemoveMirror, SetTopicMirror, MirrorFloors, SetArchiveItem>;
+                 MirrorRecord, RemoveMirror, SetTopicMirror, MirrorFloors, SetArchiveItem,
+                 MirrorFindings>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -365,6 +366,7 @@ class ClusterImage {
   const security::Accounts& accounts() const { return accounts_; }
   const std::map<std::string, MirrorRecord, std::less<>>& mirrors() const { return mirrors_; }
   const MirrorRecord* find_mirror(std::string_view name) const;
+  const MirrorFindings& mirror_findings(std::string_view name) const;
   const MirrorFloors& mirror_floors() const { return mirror_floors_; }
   const ConfigMap& archive_items() const { return archive_items_; }
   /// Whether a log of some partition is, may be or shall be on a broker, whatever its disk.
@@ -412,6 +414,7 @@ class ClusterImage {
   bool apply_one(const RemoveMirror& record, LogIndex index);
   bool apply_one(const SetTopicMirror& record, LogIndex index);
   bool apply_one(const MirrorFloors& record, LogIndex index);
+  bool apply_one(const MirrorFindings& record, LogIndex index);
   bool apply_one(const SetArchiveItem& record, LogIndex index);
   Slice encode_core() const;
   static Result<ClusterImage> decode_core(ByteView bytes);
@@ -434,6 +437,7 @@ class ClusterImage {
   security::Accounts accounts_;
   Rewound rewound_;
   std::map<std::string, MirrorRecord, std::less<>> mirrors_;
+  std::map<std::string, MirrorFindings, std::less<>> mirror_findings_;
   MirrorFloors mirror_floors_;
   ConfigMap archive_items_;
   int64_t next_producer_id_ = 0;

@@ -58,6 +58,7 @@ class AffectedBy {
   Affected operator()(const RemoveMirror& r) const { return {"mirror " + r.name}; }
   Affected operator()(const SetTopicMirror& r) const { return part("role", topic(r.topic)); }
   Affected operator()(const SetArchiveItem&) const { return {}; }
+  Affected operator()(const MirrorFindings&) const { return {}; }
   Affected operator()(const MirrorFloors&) const { return {}; }
   // A second block of ids is merely unused, and the end of a move names its revision.
   Affected operator()(const AllocateProducerIds&) const { return {}; }

@@ -12,7 +12,7 @@ namespace {
 
 // A list has the oldest format that has all of its kinds (WireRow::format).
 constexpr uint8_t kRecordsFormat = 1;
-constexpr uint8_t kRecordsFormatNewest = 7;
+constexpr uint8_t kRecordsFormatNewest = 8;
 constexpr size_t kRecordBytes = 1 + 4;
 
 }  // namespace

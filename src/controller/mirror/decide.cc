@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/conditional_append.h"
 #include "controller/configs/features.h"
@@ -125,23 +126,31 @@ MirrorDecision::Verdict MirrorDecision::add() {
     return Refusal{ErrorCode::kPolicyViolation,
                    fmt::format("A cluster has at most {} mirrors.", kMirrorsMax)};
   const bool is_new_source = mirror_.source != change_.mirror.source;
-  if (count_followers() > 0) {
+  // The old source's rules would undo what was revoked here, so only an operator who has seen the
+  // present state begins to copy them again.
+  const bool sets_access = change_.is_forced && change_.mirror.serial == mirror_.serial;
+  const bool resumes_access = sets_access && spec.copies_access;
+  const bool has_followers = count_followers() > 0;
+  for (const auto& [name, other] : image_.mirrors())
+    if (spec.copies_access && (resumes_access || !has_followers) && name != spec.name &&
+        other.spec.copies_access && !other.was_promoted)
+      return Refusal{ErrorCode::kPolicyViolation,
+                     fmt::format("Mirror {} copies users and rules already.", name)};
+  if (has_followers) {
+    if (sets_access) mirror_.spec.copies_access = spec.copies_access;
+    if (resumes_access) mirror_.was_promoted = false;
     mirror_.spec.topics = spec.topics;
     mirror_.spec.exclude = spec.exclude;
     mirror_.spec.groups = spec.groups;
     mirror_.spec.rate_bytes = spec.rate_bytes;
     if (mirror_.spec == spec && !is_new_source) return std::nullopt;
-    return Refusal{ErrorCode::kPolicyViolation,
-                   fmt::format("Topics follow mirror {}, so only its filters and its rate can "
-                               "change.",
-                               spec.name)};
+    return Refusal{
+        ErrorCode::kPolicyViolation,
+        fmt::format("Topics follow mirror {}, so only its filters and its rate can "
+                    "change. Repeat its other options, or end --access with --no-access.",
+                    spec.name)};
   }
-  for (const auto& [name, other] : image_.mirrors())
-    if (spec.copies_access && name != spec.name && other.spec.copies_access && !other.was_promoted)
-      return Refusal{ErrorCode::kPolicyViolation,
-                     fmt::format("Mirror {} copies users and rules already.", name)};
-  // The old source's rules would undo what was revoked since. Only the way back names topics,
-  // which it has sealed for this source.
+  // Only the way back names topics, which it has sealed for this source.
   const bool has_sealed = std::ranges::any_of(change_.topics, [&](const MirrorTopic& given) {
     const TopicRecord* topic = image_.find_topic(given.id);
     return topic != nullptr && topic->mirror.role == MirrorRole::kSealed;
@@ -162,6 +171,17 @@ MirrorDecision::Verdict MirrorDecision::remove() {
       return wrong_role(topic, "still follows the mirror. Promote or delete its topics first");
   out_.records.emplace_back(RemoveMirror{mirror_.spec.name});
   return std::nullopt;
+}
+
+// The change may have altered the topic's configs already.
+void MirrorDecision::pause_retention(const TopicRecord& topic) {
+  SetConfigs paused{topic.id, topic.configs};
+  for (const MetadataRecord& record : out_.records | std::views::reverse | std::views::take(2))
+    if (const auto* set = std::get_if<SetConfigs>(&record);
+        set != nullptr && set->topic == topic.id)
+      paused = *set;
+  paused.configs[std::string(kRetentionPausedConfig)] = "true";
+  out_.records.emplace_back(std::move(paused));
 }
 
 // Gateways write to the topic only while it checks offsets.
@@ -252,6 +272,10 @@ MirrorDecision::Verdict MirrorDecision::change_roles() {
         !is_config_true(given.configs, kRetentionPausedConfig))
       return wrong_role(*topic, "has had its retention paused meanwhile. Repeat the command");
     if (auto refusal = change_role(*topic, given.mirror)) return refusal;
+    if (const auto pause = given.configs.find(kRetentionPausedConfig);
+        kind == MirrorKind::kPromote && pause != given.configs.end() &&
+        pause->second == kPauseOfSource)
+      pause_retention(*topic);
   }
   if (seen.empty() && (kind == MirrorKind::kPause || kind == MirrorKind::kResume))
     for (const auto& [id, topic] : image_.topics())
@@ -260,8 +284,10 @@ MirrorDecision::Verdict MirrorDecision::change_roles() {
   // Even a single topic needs rounds. The others stay paused by their own flags.
   if (kind == MirrorKind::kResume) mirror_.is_paused = false;
   if (kind == MirrorKind::kPromote) {
-    mirror_.was_promoted = true;
-    mirror_.is_finished = count_followers() == seen.size();
+    if (!change_.only_keeps()) {
+      mirror_.was_promoted = true;
+      mirror_.is_finished = count_followers() == seen.size();
+    }
     floors_.schema_id = std::max(floors_.schema_id, change_.first_schema_id);
   }
   return std::nullopt;

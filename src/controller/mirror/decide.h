@@ -31,6 +31,7 @@ class MirrorDecision {
   Verdict change_role(const TopicRecord& topic, const TopicMirror& given);
   Verdict steer(const TopicRecord& topic, TopicMirror& next);
   Verdict follow(const TopicRecord& topic, const TopicMirror& given, TopicMirror& next);
+  void pause_retention(const TopicRecord& topic);
   void set_schemas_writable(const TopicRecord& topic, bool is_writable);
 
   Verdict create();

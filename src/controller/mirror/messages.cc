@@ -7,6 +7,8 @@ namespace taffrail {
 namespace {
 
 constexpr uint8_t kMirrorMessageFormat = 1;
+// It appends the later fields of a message, and is used only if one of them is set.
+constexpr uint8_t kMirrorMessageFormatOfComparisons = 2;
 
 constexpr auto kMirrorTopicFields = [](auto& self, auto& walk) {
   walk("name", self.name);
@@ -82,7 +84,7 @@ constexpr auto kMirrorOffsetFields = [](auto& self, auto& walk) {
 
 constexpr auto kMirrorRequestHead = [](auto& self, auto& walk) {
   using Action = MirrorRequest::Action;
-  walk.one_of("action", self.action, Action::kIdentify, Action::kCommit);
+  walk.one_of("action", self.action, Action::kIdentify, Action::kHeldOffsets);
   walk("mirror", self.mirror);
   walk("topics", self.topics);
   walk("timeout_ms", self.timeout_ms);
@@ -111,21 +113,45 @@ constexpr auto kMirrorReplyFields = [](auto& self, auto& walk) {
   kMirrorAccessFields(self.access, walk);
 };
 
-std::string encode_mirror_message(const auto& message, auto fields) {
+constexpr auto kMirrorDifferenceFields = [](auto& self, auto& walk) {
+  using Effect = MirrorDifference::Effect;
+  walk.one_of("effect", self.effect, Effect::kWarns, Effect::kRefuses);
+  walk("name", self.name);
+  walk("text", self.text);
+};
+
+constexpr auto kHeldOffsetFields = [](auto& self, auto& walk) {
+  kMirrorOffsetFields(self, walk);
+  walk("round", self.round);
+  walk("replaced", self.replaced);
+};
+
+constexpr auto kLaterReplyFields = [](auto& self, auto& walk) {
+  walk.each("differences", self.differences, kMirrorDifferenceFields);
+  walk.each("held", self.held, kHeldOffsetFields);
+};
+
+constexpr auto kLaterChangeFields = [](auto& self, auto& walk) { walk("stranded", self.stranded); };
+constexpr auto kNoLaterFields = [](auto&, auto&) {};
+
+std::string encode_mirror_message(const auto& message, auto fields, auto later, bool has_later) {
   ByteWriter out;
-  out.u8(kMirrorMessageFormat);
+  out.u8(has_later ? kMirrorMessageFormatOfComparisons : kMirrorMessageFormat);
   FieldWriter walk(out);
   fields(message, walk);
+  if (has_later) later(message, walk);
   return std::string(as_text(out.view()));
 }
 
 template <class Message>
-Result<Message> decode_mirror_message(ByteView bytes, auto fields) {
+Result<Message> decode_mirror_message(ByteView bytes, auto fields, auto later) {
   ByteReader in(bytes);
-  TRY(read_format(in, kMirrorMessageFormat, "message about mirrors"));
+  const uint8_t format = TRY(read_format(
+      in, kMirrorMessageFormat, kMirrorMessageFormatOfComparisons, "message about mirrors"));
   Message message;
   FieldReader walk(in);
   fields(message, walk);
+  if (format == kMirrorMessageFormatOfComparisons) later(message, walk);
   if (!in.done()) return fail(Errc::kCorrupt, "the message about mirrors is malformed");
   return message;
 }
@@ -133,19 +159,23 @@ Result<Message> decode_mirror_message(ByteView bytes, auto fields) {
 }  // namespace
 
 MirrorCommand make_mirror_command(const MirrorChange& change) {
-  return {encode_mirror_message(change, kMirrorChangeFields), change.access.is_known};
+  return {encode_mirror_message(change, kMirrorChangeFields, kLaterChangeFields,
+                                change.stranded.has_value()),
+          change.access.is_known};
 }
 
 std::string encode_mirror_request(const MirrorRequest& request) {
-  return encode_mirror_message(request, kMirrorRequestFields);
+  return encode_mirror_message(request, kMirrorRequestFields, kNoLaterFields, false);
 }
 
 std::string encode_mirror_reply(const MirrorReply& reply) {
-  return encode_mirror_message(reply, kMirrorReplyFields);
+  return encode_mirror_message(reply, kMirrorReplyFields, kLaterReplyFields,
+                               !reply.differences.empty() || !reply.held.empty());
 }
 
 Result<MirrorChange> decode_mirror_change(const MirrorCommand& command) {
-  return decode_mirror_message<MirrorChange>(as_bytes(command.change), kMirrorChangeFields);
+  return decode_mirror_message<MirrorChange>(as_bytes(command.change), kMirrorChangeFields,
+                                             kLaterChangeFields);
 }
 
 MirrorChange MirrorChange::creation_above_producers(const std::string& archive, int64_t used) {
@@ -172,17 +202,19 @@ Result<MirrorRequest> decode_mirror_request(ByteView bytes) {
     kMirrorRequestHead(head, walk);
     if (!in.ok()) return fail(Errc::kCorrupt, "the append has too much besides its batches");
   }
-  return decode_mirror_message<MirrorRequest>(bytes, kMirrorRequestFields);
+  return decode_mirror_message<MirrorRequest>(bytes, kMirrorRequestFields, kNoLaterFields);
 }
 
 Result<MirrorReply> decode_mirror_reply(ByteView bytes) {
-  return decode_mirror_message<MirrorReply>(bytes, kMirrorReplyFields);
+  return decode_mirror_message<MirrorReply>(bytes, kMirrorReplyFields, kLaterReplyFields);
 }
 
 std::vector<ListedFields> list_mirror_fields() {
   return {{"request", FieldLister::list<MirrorRequest>(kMirrorRequestFields)},
           {"reply", FieldLister::list<MirrorReply>(kMirrorReplyFields)},
           {"change", FieldLister::list<MirrorChange>(kMirrorChangeFields)},
+          {"reply of format 2, in addition", FieldLister::list<MirrorReply>(kLaterReplyFields)},
+          {"change of format 2, in addition", FieldLister::list<MirrorChange>(kLaterChangeFields)},
           {"mirror", FieldLister::list<MirrorRecord>(kMirrorRecordFields)},
           {"identity", FieldLister::list<SourceIdentity>(kSourceIdentityFields)},
           {"topic", FieldLister::list<MirrorTopic>(kMirrorTopicFields)},

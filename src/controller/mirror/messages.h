@@ -39,6 +39,9 @@ struct MirrorAccess {
 /// every cluster, so a logout is only ever added.
 std::vector<LogOutCommand> missing_logouts(const ClusterImage& image, const MirrorAccess& access);
 
+/// As the value of a topic's pause of retention in kPromote, it makes the promotion store a pause.
+inline constexpr const char* kPauseOfSource = "source";
+
 /// A change of the metadata. Each kind is all or nothing, except kSync.
 struct MirrorChange {
   enum class Kind : int8_t {
@@ -56,7 +59,8 @@ struct MirrorChange {
     kSync,    ///< What a round has read. Clients cannot send it.
   };
   Kind kind = Kind::kAdd;
-  MirrorRecord mirror = {};  ///< Most kinds use only its name.
+  /// Most kinds use only its name. A forced kAdd with the present serial sets `copies_access`.
+  MirrorRecord mirror = {};
   std::vector<MirrorTopic> topics = {};
   bool is_forced = false;
   bool accepts_gap = false;
@@ -66,12 +70,17 @@ struct MirrorChange {
   bool ends_start = false;  ///< Sets MirrorRecord::has_begun.
   std::vector<SetGroupConfigs> groups = {};
   MirrorAccess access = {};
+  std::optional<ConfigMap> stranded = {};  ///< Replaces MirrorFindings::stranded.
 
   /// A kCreate that also raises the next producer id above `used`, that of the cluster which wrote
   /// `archive`. The released layout has no field for it, so it borrows two of the unused `mirror`.
   static MirrorChange creation_above_producers(const std::string& archive, int64_t used);
   /// The `used` of such a change. Nothing for any other.
   std::optional<int64_t> used_producer_ids() const;
+  /// Makes a forced kPromote keep its copies, and change nothing about the mirror. It borrows a
+  /// field that version 0.5 ignores there.
+  void set_only_keeps() { ends_start = true; }
+  bool only_keeps() const { return kind == Kind::kPromote && is_forced && ends_start; }
 };
 
 /// A partition as its leader sees it.
@@ -107,13 +116,33 @@ struct MirrorRemark {
     kActiveGroup,  ///< It has members at the source.
     kMovedGroup,   ///< It has members or commits here, so its offsets are not copied.
     kSourceWritten,
-    kDiverged,
+    kDiverged,  ///< A difference that would refuse a planned promotion.
   };
   Kind kind = Kind::kSourceFailed;
   std::string subject = {};  ///< The name of a topic, group or user, or empty.
   int32_t partition = -1;
   std::string text = {};  ///< A whole sentence.
 };
+
+/// The beginning of the remark of kCheck that lists what only this cluster has.
+inline constexpr std::string_view kRemovalOfAccess = "Copying access would remove ";
+
+/// One way in which a client would find this cluster different from the source.
+struct MirrorDifference {
+  /// What it means for a planned promotion, unless the operator accepts it.
+  enum class Effect : int8_t { kWarns, kWaits, kRefuses };
+  Effect effect = Effect::kWarns;
+  /// One of kDifferenceKinds, perhaps with a colon and a topic or group. Without a name, it cannot
+  /// be accepted.
+  std::string name = {};
+  std::string text = {};  ///< Whole sentences.
+
+  std::string_view kind() const { return std::string_view(name).substr(0, name.find(':')); }
+  std::string subject() const { return name.substr(std::min(name.size(), kind().size() + 1)); }
+  bool operator==(const MirrorDifference&) const = default;
+};
+inline constexpr std::string_view kDifferenceKinds[] = {"records", "deletions", "stranded",
+                                                        "offsets", "schemas",   "rights"};
 
 struct MirrorStatus {
   MirrorRecord record = {};
@@ -131,6 +160,13 @@ struct MirrorOffset {
   std::string metadata = {};
 };
 
+/// An offset or a queue of this cluster, with its group::MirrorMark. A queue that is not in use
+/// here has kNoOffset.
+struct HeldOffset : MirrorOffset {
+  int64_t round = 0;
+  std::optional<int64_t> replaced = {};
+};
+
 struct MirrorRequest {
   /// mirror/actions.cc says who may send each, and where it runs. The numbers are released.
   enum class Action : int8_t {
@@ -146,11 +182,19 @@ struct MirrorRequest {
     kReach,       ///< The identity of the source `change.mirror.spec.source`, as seen from there.
     kReport,      ///< The partitions that the broker leads.
     kComplete,    ///< A round has completed for `partitions`.
-    /// The offsets and queues in the mirror's topics that predate `round`, unless they are in use
-    /// here. The reply's `partitions` are the coordinators that have answered.
+    /// The part of kHeldOffsets that is not in use here and predates `round`. It serves version
+    /// 0.5.
     kOlderOffsets,
     kCheckQueues,  ///< Refuses, as kCommit would, the groups of `offsets` that are queues in use.
     kCommit,       ///< Stores `offsets` at their coordinators. kNoOffset deletes one.
+    /// Compares the clusters, with `is_final_round` at the end of one. The reply's `offsets` are
+    /// the source's, and its `groups` have members there. Without a round, its `topics` are those
+    /// that lack the source's pause of retention, and it has an identity if the source could be
+    /// read.
+    kCompare,
+    /// The offsets and queues in the mirror's topics. The reply's `partitions` are the coordinators
+    /// that have answered.
+    kHeldOffsets,
   };
   Action action = Action::kIdentify;
   std::string mirror = {};           ///< Empty: all.
@@ -161,7 +205,7 @@ struct MirrorRequest {
   std::vector<MirrorPartition> partitions = {};
   std::vector<MirrorOffset> offsets = {};
   std::string batches = {};
-  bool is_final_round = false;  ///< For kCommit.
+  bool is_final_round = false;  ///< For kCommit and kCompare.
 };
 
 struct MirrorReply {
@@ -174,7 +218,10 @@ struct MirrorReply {
   std::vector<std::string> groups = {};  ///< Those that kCheck has found.
   std::vector<MirrorRemark> remarks = {};
   MirrorAccess access = {};
-  std::vector<MirrorOffset> offsets = {};  ///< For kOlderOffsets, without their values.
+  std::vector<MirrorOffset> offsets = {};
+  // Version 0.5 cannot decode a reply that has one of these.
+  std::vector<MirrorDifference> differences = {};
+  std::vector<HeldOffset> held = {};
 };
 
 MirrorCommand make_mirror_command(const MirrorChange& change);

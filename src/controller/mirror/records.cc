@@ -15,7 +15,21 @@ bool ClusterImage::apply_one(const MirrorRecord& record, LogIndex) {
 }
 
 bool ClusterImage::apply_one(const RemoveMirror& record, LogIndex) {
+  mirror_findings_.erase(record.name);
   return mirrors_.erase(record.name) == 1;
+}
+
+const MirrorFindings& ClusterImage::mirror_findings(std::string_view name) const {
+  static const MirrorFindings kNone;
+  const auto found = mirror_findings_.find(name);
+  return found == mirror_findings_.end() ? kNone : found->second;
+}
+
+bool ClusterImage::apply_one(const MirrorFindings& record, LogIndex) {
+  if (!mirrors_.contains(record.mirror)) return false;
+  mirror_findings_.erase(record.mirror);
+  if (!record.stranded.empty()) mirror_findings_.emplace(record.mirror, record);
+  return true;
 }
 
 bool ClusterImage::apply_one(const SetTopicMirror& record, LogIndex) {
@@ -48,6 +62,10 @@ void add_mirrors(CommandTable& table) {
   table.record<MirrorFloors>(63, 7, [](auto& self, auto& walk) {
     walk("producer_id", self.producer_id);
     walk("schema_id", self.schema_id);
+  });
+  table.record<MirrorFindings>(65, 8, [](auto& self, auto& walk) {
+    walk("mirror", self.mirror);
+    walk("stranded", self.stranded);
   });
 }
 

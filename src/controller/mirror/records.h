@@ -1,8 +1,9 @@
-// What the cluster's metadata says about mirrors, and the records that change it. All of them need
-// format level 5.
+// What the cluster's metadata says about mirrors, and the records that change it. They need format
+// level 5, and MirrorFindings level 6.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "partition/mirror/role.h"
@@ -41,7 +42,7 @@ struct MirrorRecord {
   int64_t serial = 0;         ///< It rises with every change of this struct.
   bool has_begun = false;     ///< Its first topics exist.
   bool is_paused = false;     ///< It was paused as a whole, so it copies nothing.
-  bool was_promoted = false;  ///< A topic was promoted, so users and rules are copied no more.
+  bool was_promoted = false;  ///< A promotion has ended the copying of users and rules.
   bool is_finished = false;   ///< Its last topic was promoted, so it creates no more.
   bool operator==(const MirrorRecord&) const = default;
 };
@@ -49,6 +50,13 @@ struct MirrorRecord {
 struct RemoveMirror {
   std::string name;
   bool operator==(const RemoveMirror&) const = default;
+};
+
+/// The topics of which only the old source has records. As a record, it replaces the mirror's last.
+struct MirrorFindings {
+  std::string mirror = {};
+  std::map<std::string, std::string, std::less<>> stranded = {};  ///< A sentence for each topic.
+  bool operator==(const MirrorFindings&) const = default;
 };
 
 /// Replaces TopicRecord::mirror with one of a higher serial.

@@ -7,9 +7,11 @@
 #include "base/check.h"
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
+#include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/image/rewinds.h"
 #include "controller/mirror/decide.h"
+#include "controller/mirror/filters.h"
 #include "controller/tier/configs.h"
 #include "security/identity.h"
 
@@ -238,6 +240,9 @@ MirrorDecision::Verdict MirrorDecision::create() {
   ConfigMap unlimited = image_.cluster_configs();
   std::erase_if(unlimited, [](const auto& config) { return is_topic_limits_config(config.first); });
   (void)scratch.apply(SetConfigs{TopicId{}, std::move(unlimited)}, context_.next_index);
+  // A super user may recover a topic under any name. The comparison reports a namesake.
+  if (std::ranges::count(change_.topics, security::kSchemasTopic, &MirrorTopic::name) == 0)
+    release_reserved_names(scratch);
   create_copies(scratch);
   if (out_.reply.items.size() == 1) return std::nullopt;
   return Refusal{out_.reply.items[1].error, out_.reply.items[1].message};
@@ -251,11 +256,11 @@ MirrorDecision::Verdict MirrorDecision::sync() {
     return Refusal{ErrorCode::kInvalidUpdateVersion, "The mirror has changed during the round."};
   if (mirror_.is_paused) return Refusal{ErrorCode::kPolicyViolation, "The mirror is paused."};
   ClusterImage scratch = image_;
-  // Mirrors reserve the name _schemas against clients. These records are not stored.
-  for (const auto& [name, mirror] : image_.mirrors())
-    (void)scratch.apply(RemoveMirror{name}, context_.next_index);
+  release_reserved_names(scratch);
   create_copies(scratch);
   update_copies(scratch);
+  if (change_.stranded && feature_level(image_, kFormatVersion) >= kDeliveryFormatLevel)
+    out_.records.emplace_back(MirrorFindings{mirror_.spec.name, *change_.stranded});
   if (change_.ends_start) mirror_.has_begun = true;
   floors_.schema_id = std::max(floors_.schema_id, change_.first_schema_id);
   if (!change_.access.is_known || !mirror_.spec.copies_access || mirror_.was_promoted)

@@ -13,7 +13,7 @@
 namespace taffrail::mirror::rounds {
 namespace {
 
-Result<MirrorAccess> read_rules_and_quotas(Task& task, Reader& reader) {
+Result<MirrorAccess> read_rules_and_quotas(Task& task, BrokerContext& broker, Reader& reader) {
   client::Cluster& source = reader.cluster();
   if (reader.mirror().source.is_taffrail) {
     const MirrorRequest request{.action = MirrorRequest::Action::kAccess};
@@ -23,8 +23,14 @@ Result<MirrorAccess> read_rules_and_quotas(Task& task, Reader& reader) {
   }
   MirrorAccess access{.is_known = true};
   access.rules = TRY(client::AccessAdmin(source).rules(task, {}, reader.deadline()));
-  const auto entries = TRY(client::ConfigAdmin(source).quotas(task, {}, reader.deadline()));
-  for (const auto& entry : entries) {
+  auto entries = client::ConfigAdmin(source).quotas(task, {}, reader.deadline());
+  // A managed service may keep its quotas and users to itself. Those of this cluster then stay.
+  if (!entries && entries.error().code == Errc::kUnsupported) {
+    access.quotas = describe_access(broker.controller().image()).quotas;
+    return access;
+  }
+  if (!entries) return std::unexpected(entries.error());
+  for (const auto& entry : *entries) {
     if (entry.values.empty()) continue;
     SetQuotas& quotas = access.quotas.emplace_back();
     for (const auto& part : entry.entity) quotas.entity[part.entity_type] = part.entity_name;
@@ -57,17 +63,33 @@ Result<std::set<std::string>> all_super_users(BrokerContext& broker) {
 
 Result<MirrorAccess> read_access(Task& task, BrokerContext& broker, Reader& reader,
                                  Remarks& remarks) {
-  MirrorAccess access = TRY(read_rules_and_quotas(task, reader));
+  MirrorAccess access = TRY(read_rules_and_quotas(task, broker, reader));
   const std::set<std::string> kept = TRY(all_super_users(broker));
   access.kept_users.assign(kept.begin(), kept.end());
   if (access.has_keys) return access;
-  const auto users = TRY(client::AccessAdmin(reader.cluster()).users(task, {}, reader.deadline()));
-  for (const auto& [name, hashes] : users)
+  auto users = client::AccessAdmin(reader.cluster()).users(task, {}, reader.deadline());
+  if (!users && users.error().code == Errc::kUnsupported) return access;
+  if (!users) return std::unexpected(users.error());
+  access.users.clear();
+  for (const auto& [name, hashes] : *users) {
+    access.users.push_back({name});
     if (!broker.controller().image().accounts().users.contains(name) && !kept.contains(name))
       remarks.push_back({MirrorRemark::Kind::kMissingUser, name, -1,
                          fmt::format("Create the user {} in this cluster, because the source does "
                                      "not give out its keys.",
                                      name)});
+  }
+  return access;
+}
+
+MirrorAccess describe_access(const ClusterImage& image) {
+  MirrorAccess access{.is_known = true, .has_keys = true, .rules = image.rules().matching({})};
+  for (const auto& [entity, values] : image.settings().quotas)
+    access.quotas.push_back({entity, values});
+  for (const auto& [user, all_keys] : image.accounts().users)
+    for (const auto& [hash, keys] : all_keys) access.users.push_back({user, hash, keys});
+  for (const auto& [principal, time] : image.accounts().logouts)
+    access.logouts.push_back({principal, time});
   return access;
 }
 

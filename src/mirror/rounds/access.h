@@ -9,10 +9,12 @@ namespace taffrail::mirror::rounds {
 /// founder has registered, because a copied user could take the name of one of its super users.
 Result<std::set<std::string>> all_super_users(BrokerContext& broker);
 
-/// Fails unless the answer is complete (I-F6). Adds a remark for each user that is missing here and
-/// whose keys the source withholds.
+/// Fails unless the answer is complete (I-F6). Users whose keys the source withholds are listed
+/// without them, and get a remark if they are missing here.
 Result<MirrorAccess> read_access(Task& task, BrokerContext& broker, Reader& reader,
                                  Remarks& remarks);
+
+MirrorAccess describe_access(const ClusterImage& image);
 
 struct AccessDifference {
   bool exists = false;

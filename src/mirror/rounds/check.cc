@@ -180,7 +180,7 @@ class MirrorCheck {
   Result<> check_groups(Task& task, const Listing& listing) {
     using security::Operation;
     constexpr auto kGroup = security::ResourceType::kGroup;
-    if (const Result<> sees = reader_.check_sees_all_groups(task); !sees)
+    if (const Result<> sees = reader_.check_sees_all_groups(task, listing); !sees)
       reply_.remarks.push_back(unread("", "The list of groups", sees.error()));
     SourceGroups groups;
     TRY(reader_.list_groups(task, listing, groups));
@@ -218,7 +218,7 @@ class MirrorCheck {
       return add(Kind::kMissingRight, "",
                  "The source's login needs Describe and DescribeConfigs on the cluster.");
     if (!access) return reply_.remarks.push_back(unread("", "The users and rules", access.error()));
-    // While topics follow the mirror, adding it again changes nothing about access.
+    // While topics follow the mirror, the comparison says what resuming would change.
     const MirrorRecord* known = image().find_mirror(spec().name);
     bool is_followed = false;
     for (const auto& [id, topic] : image().topics())
@@ -229,8 +229,7 @@ class MirrorCheck {
       return;
     if (const auto surplus = compare_access(image(), *access).surplus; !surplus.empty())
       add(Kind::kNotCopied, "",
-          fmt::format("Copying access would remove {} from this cluster.",
-                      joined_up_to(10, surplus)));
+          fmt::format("{}{} from this cluster.", kRemovalOfAccess, joined_up_to(100, surplus)));
   }
 
   Service& service_;

@@ -85,10 +85,7 @@ void store_copied_offsets(BrokerContext& shard, const std::vector<MirrorOffset>&
 MirrorRemark remark_on_refused_copy(const std::string& name, protocol::ErrorCode code) {
   if (code == group::kGroupHasMoved)
     return {MirrorRemark::Kind::kMovedGroup, name, -1,
-            fmt::format(
-                "Group {} is in use in this cluster, so it keeps its own offsets. If it has also "
-                "read at the source since, compare `taffrail group show` in both clusters.",
-                name)};
+            fmt::format("Group {} is in use in this cluster, so it keeps its own offsets.", name)};
   const std::string_view why = code == protocol::ErrorCode::kGroupIdNotFound
                                    ? "a group of another type has its name"
                                    : protocol::error_name(code);
@@ -150,16 +147,17 @@ std::vector<MirrorOffset> Round::collect_offsets() {
   std::vector<MirrorOffset> offsets;
   for (const auto& [name, source] : groups_) {
     if (source.has_members && std::ranges::any_of(source.topics, matters))
-      remarks_.push_back({Kind::kActiveGroup, name, -1,
-                          fmt::format("Group {} still has members at the source.", name)});
+      group_remarks_.push_back({Kind::kActiveGroup, name, -1,
+                                fmt::format("Group {} still has members at the source.", name)});
     for (const auto& [topic, error] : source.errors) {
       if (!topic.empty() && !matters(topic)) continue;
       has_all_offsets_ = false;
       if (client::kafka_code(error) == protocol::ErrorCode::kUnstableOffsetCommit)
-        remarks_.push_back({Kind::kOpenTransaction, name, -1,
-                            fmt::format("Group {} has offsets in an open transaction.", name)});
+        group_remarks_.push_back(
+            {Kind::kOpenTransaction, name, -1,
+             fmt::format("Group {} has offsets in an open transaction.", name)});
       else
-        remarks_.push_back(unread(name, "The offsets of group " + name, error));
+        group_remarks_.push_back(unread(name, "The offsets of group " + name, error));
       break;
     }
     for (const auto& [at, committed] : source.offsets) {
@@ -185,14 +183,14 @@ OffsetSender Round::offset_sender() {
   return {.service = service_,
           .mirror = mirror_.spec.name,
           .round = number_,
-          .is_final_round = is_final_ && std::ranges::count(remarks_, Kind::kActiveGroup,
+          .is_final_round = is_final_ && std::ranges::count(group_remarks_, Kind::kActiveGroup,
                                                             &MirrorRemark::kind) == 0,
           .retries_until = deadline_in(kCommitTimeout),
           .deadline = limit_,
           .is_current = [this] { return is_current(); }};
 }
 
-void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
+Remarks Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
   const Result<Mutex::Lock> alone = progress_.committing.lock(task, limit_);
   // All starts are sent again now and then, because a queue may have been deleted here.
   if (runtime_.now() >= progress_.queue_starts_expire) {
@@ -221,17 +219,17 @@ void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
   if (static_cast<uint32_t>(number_) == progress_.rounds)
     for (const MirrorOffset& one : sent.stored)
       if (one.is_queue) progress_.queue_starts[{one.group, one.key, one.since}] = one.offset;
-  std::ranges::move(sent.refusals, std::back_inserter(remarks_));
   const std::set<std::string>& failed = sent.unanswered;
   for (const std::string& name : failed)
     remarks_.push_back(
         {Kind::kNotCopied, name, -1,
          fmt::format("The coordinator of group {} has not stored its offsets.", name)});
-  if (is_final_ && failed.empty() && has_all_groups_)
+  if (is_final_ && failed.empty() && !groups_error_)
     for (const auto& [name, copy] : copies_)
       if (copy.has_arrived && concerns(copy.topic.id))
         progress_.final_rounds[copy.topic.id] = number_;
   if (!failed.empty() || !is_whole_) has_all_offsets_ = false;
+  return std::move(sent.refusals);
 }
 
 void Round::spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed) {

@@ -261,16 +261,31 @@ Result<SourceConfigs> Reader::read_configs(Task& task, protocol::ConfigResourceT
   return all;
 }
 
-Result<> Reader::check_sees_all_groups(Task& task) {
-  // Only the leaders of this topic show that a coordinator has moved.
-  protocol::MetadataRequest probe{.allow_auto_topic_creation = false};
-  probe.topics.emplace().emplace_back().name = std::string(kOffsetsTopic);
-  const auto probed = TRY(chosen_->call(task, probe, deadline()));
-  if (probed.topics.empty()) return client::mismatched_response("Metadata");
-  if (const ErrorCode code = probed.topics.front().error_code; client::is_denial(code)) {
-    Error denial = client::kafka_error(code, "");
-    denial.message = fmt::format("the login needs Describe on topic {}", kOffsetsTopic);
-    return std::unexpected(std::move(denial));
+bool Reader::may_allow_without_rules(Task& task, const Listing& listing) {
+  const std::string key = "allow.everyone.if.no.acl.found";
+  client::ConfigQuery query(protocol::ConfigResourceType::kBroker, std::vector{key});
+  const BrokerId broker = listing.brokers.front();
+  const auto response =
+      cluster().call(task, broker, query.add(std::to_string(broker.value)).request(), deadline());
+  const auto configs = response ? query.only(*response) : std::unexpected(response.error());
+  return configs && std::ranges::any_of(*configs, [&](const auto& config) {
+           return config.name == key && config.value.value_or("true") == "true";
+         });
+}
+
+Result<> Reader::check_sees_all_groups(Task& task, const Listing& listing) {
+  // Only the leaders of this topic show that a coordinator has moved. A managed service may hide
+  // it, but cannot be sealed either, so many rounds in a row must find the same offsets.
+  if (source_.identity.is_taffrail && !listing.topics.contains(kOffsetsTopic)) {
+    protocol::MetadataRequest probe{.allow_auto_topic_creation = false};
+    probe.topics.emplace().emplace_back().name = std::string(kOffsetsTopic);
+    const auto probed = TRY(chosen_->call(task, probe, deadline()));
+    if (probed.topics.empty()) return client::mismatched_response("Metadata");
+    if (const ErrorCode code = probed.topics.front().error_code; client::is_denial(code)) {
+      Error denial = client::kafka_error(code, "");
+      denial.message = fmt::format("the login needs Describe on topic {}", kOffsetsTopic);
+      return std::unexpected(std::move(denial));
+    }
   }
   if (!chosen_->version_of(protocol::ApiKey::kDescribeCluster)) return {};
   const protocol::DescribeClusterRequest request{.include_cluster_authorized_operations = true};
@@ -291,7 +306,7 @@ Result<> Reader::list_groups(Task& task, const Listing& listing, SourceGroups& g
       coordinators.push_back(leader.broker);
   const std::vector<BrokerId>& candidates = coordinators.empty() ? listing.brokers : coordinators;
   const std::set<BrokerId> brokers(candidates.begin(), candidates.end());
-  NameFilter selected(mirror_.spec.groups);
+  NameFilter selected(pattern_of_groups(mirror_.spec));
   Result<> whole;
   TRY(for_each_broker(
       task, cluster().runtime(), {brokers.begin(), brokers.end()},
@@ -339,7 +354,10 @@ void Reader::describe_groups(Task& task, SourceGroups& groups) {
         TRY(client::GroupAdmin(cluster()).describe_at(child, broker, names, deadline()));
     for (size_t i = 0; i < names.size(); ++i) {
       SourceGroup& group = groups.at(names[i]);
-      if (!all[i] && all[i].error().code != Errc::kNotFound)
+      // Kafka refuses to describe a group whose members read a topic that the login may not see.
+      if (!all[i] && client::kafka_code(all[i].error()) == ErrorCode::kTopicAuthorizationFailed)
+        group.has_members = true;
+      else if (!all[i] && all[i].error().code != Errc::kNotFound)
         group.errors.emplace("", all[i].error());
       if (!all[i]) continue;
       for (const client::GroupDescription::Member& member : all[i]->members) {
@@ -400,21 +418,41 @@ void Reader::read_commits(Task& task, SourceGroups& groups, bool require_stable)
   });
 }
 
+Result<bool> Reader::find_coordinators(Task& task, const Listing& listing, SourceGroups& groups) {
+  bool has_changed = false;
+  const auto set = [&](SourceGroup& group, BrokerId coordinator) {
+    if (std::exchange(group.coordinator, coordinator) != coordinator) has_changed = true;
+  };
+  if (const auto home = listing.topics.find(kOffsetsTopic); home != listing.topics.end()) {
+    if (home->second.error) return std::unexpected(*home->second.error);
+    const std::vector<client::LeaderView>& leaders = home->second.leaders;
+    for (auto& [name, group] : groups)
+      set(group,
+          leaders[handlers::group_partition(name, static_cast<int32_t>(leaders.size()))].broker);
+    return has_changed;
+  }
+  for (const auto& piece : in_pieces(keys_of(groups), names_per_request(cluster().runtime()))) {
+    const auto found = TRY(
+        client::GroupAdmin(cluster()).find_at(task, listing.brokers.front(), piece, deadline()));
+    for (size_t i = 0; i < piece.size(); ++i)
+      if (found[i])
+        set(groups.at(piece[i]), *found[i]);
+      else
+        groups.at(piece[i]).errors.emplace("", found[i].error());
+  }
+  return has_changed;
+}
+
 // Asked by name, a coordinator reports that it is loading, or that the login lacks a right to the
 // group. But it may be deposed, and it omits the topics that are deleted or hidden from the login.
 Result<> Reader::read_by_name(Task& task, SourceGroups& groups,
                               const std::map<std::string, TopicId>& topics) {
-  NameFilter selected(mirror_.spec.groups);
+  NameFilter selected(pattern_of_groups(mirror_.spec));
   std::erase_if(groups, [&](const auto& group) { return !selected.matches(task, group.first); });
   if (groups.empty()) return {};
   const std::string home(kOffsetsTopic);
   const Listing listing = TRY(list_topics(task));
-  if (!listing.topics.contains(home) || listing.topics.at(home).error)
-    return fail(Errc::kUnavailable, "the source does not describe topic " + home);
-  const std::vector<client::LeaderView>& leaders = listing.topics.at(home).leaders;
-  const auto count = static_cast<int32_t>(leaders.size());
-  for (auto& [name, group] : groups)
-    group.coordinator = leaders[handlers::group_partition(name, count)].broker;
+  TRY(find_coordinators(task, listing, groups));
   read_commits(task, groups, /*require_stable=*/false);
   protocol::MetadataRequest request{.allow_auto_topic_creation = false};
   request.topics.emplace();
@@ -432,6 +470,10 @@ Result<> Reader::read_by_name(Task& task, SourceGroups& groups,
   const Listing last = TRY(list_topics(task));
   for (const auto& [name, id] : topics)
     if (last.find(name, id) == nullptr) return fail(Errc::kNotFound, "topic " + name + " is gone");
+  if (!listing.topics.contains(home))
+    return TRY(find_coordinators(task, listing, groups))
+               ? fail(Errc::kUnavailable, "a coordinator has moved")
+               : Result<>();
   const auto ends = read_offsets(task, listing, {home}, Bound::kEnd).at(home);
   if (!ends) return std::unexpected(ends.error());
   return {};

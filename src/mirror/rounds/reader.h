@@ -84,8 +84,11 @@ class Reader {
   /// The source's floor of schema ids, as read_configs() last saw it.
   int32_t first_schema_id() const { return first_schema_id_; }
 
+  /// Whether the source's brokers set allow.everyone.if.no.acl.found, as far as the login can see.
+  bool may_allow_without_rules(Task& task, const Listing& listing);
+
   /// Fails if ListGroups may omit groups for this login, which it does without an error.
-  Result<> check_sees_all_groups(Task& task);
+  Result<> check_sees_all_groups(Task& task, const Listing& listing);
   /// Adds the selected groups. After an error some may be missing.
   Result<> list_groups(Task& task, const Listing& listing, SourceGroups& groups);
   void describe_groups(Task& task, SourceGroups& groups);
@@ -98,6 +101,8 @@ class Reader {
  private:
   using AskGroups = std::function<Result<>(Task&, BrokerId, const std::vector<std::string>&)>;
   void ask_coordinators(Task& task, SourceGroups& groups, const AskGroups& ask);
+  /// Sets the coordinators of `groups`, and returns whether any has changed.
+  Result<bool> find_coordinators(Task& task, const Listing& listing, SourceGroups& groups);
   Result<> read_queues(Task& task, BrokerId broker, const std::vector<std::string>& names,
                        SourceGroups& groups);
   /// Runs `ask`, unless the broker has let a request time out since begin().
@@ -112,6 +117,11 @@ class Reader {
   std::map<BrokerId, Error> silent_;
   int32_t first_schema_id_ = 0;
 };
+
+/// The mirror's pattern of groups. A group's name may have a line feed, which its dots match too.
+inline std::string pattern_of_groups(const MirrorSpec& spec) {
+  return spec.groups.empty() ? "" : "(?s)" + spec.groups;
+}
 
 /// Runs `body` for all brokers concurrently, and waits for all. Errors: kCancelled, and then it may
 /// not have run for some.

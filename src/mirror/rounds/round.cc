@@ -15,12 +15,9 @@ const NoteKind kNoteRoundArrived("mirror.round_arrived");
 constexpr Duration kRoundCallTimeout = 3_s;
 constexpr size_t kRemarksOfKindMax = 1000;
 
-Names names_at_source(const Listing& listing, const std::vector<MirrorTopic>& topics) {
-  Names names;
-  for (const MirrorTopic& topic : topics)
-    if (!topic.mirror.is_paused && listing.find(topic.mirror.source_topic, topic.mirror.source_id))
-      names.insert(topic.mirror.source_topic);
-  return names;
+std::vector<MirrorTopic> unpaused(std::vector<MirrorTopic> topics) {
+  std::erase_if(topics, [](const MirrorTopic& topic) { return topic.mirror.is_paused; });
+  return topics;
 }
 
 /// Why the partition holds up a round that ends at `end`; empty if it does not.
@@ -45,6 +42,14 @@ MirrorRemark on_partition(MirrorRemark::Kind kind, const std::string& topic, int
 }
 
 }  // namespace
+
+Names names_at_source(const Listing& listing, const std::vector<MirrorTopic>& topics) {
+  Names names;
+  for (const MirrorTopic& topic : topics)
+    if (listing.find(topic.mirror.source_topic, topic.mirror.source_id))
+      names.insert(topic.mirror.source_topic);
+  return names;
+}
 
 Round::Round(Service& service, Reader& reader, Progress& progress, MirrorRecord mirror)
     : service_(service),
@@ -91,7 +96,7 @@ const MirrorPartition& Round::Survey::operator[](const PartitionKey& key) const 
 Remarks Round::all_remarks() const {
   Remarks all;
   std::map<Kind, size_t> counts;
-  for (const Remarks* some : {&remarks_, &sync_remarks_, &wait_remarks_})
+  for (const Remarks* some : {&remarks_, &group_remarks_, &sync_remarks_, &wait_remarks_})
     for (const MirrorRemark& remark : *some)
       if (++counts[remark.kind] <= kRemarksOfKindMax) all.push_back(remark);
   for (const auto& [kind, count] : counts)
@@ -104,37 +109,37 @@ Remarks Round::all_remarks() const {
 // A forced promotion must still learn what was left out before the source was lost.
 void Round::publish_remarks(bool has_completed) {
   Remarks all = all_remarks();
-  std::set lasting{Kind::kNameTaken, Kind::kNotCopied, Kind::kMissingUser};
-  Names groups;
-  for (const MirrorRemark& remark : all) {
-    lasting.erase(remark.kind);
-    if (remark.kind == Kind::kMovedGroup) groups.insert(remark.subject);
-  }
-  const bool has_judged_groups = has_completed && has_all_offsets_;
-  for (MirrorRemark& remark : progress_.remarks) {
-    const bool keeps_group = remark.kind == Kind::kMovedGroup && !has_judged_groups &&
-                             groups.size() <= kRemarksOfKindMax &&
-                             groups.insert(remark.subject).second;
-    if (keeps_group || (!has_completed && lasting.contains(remark.kind)))
-      all.push_back(std::move(remark));
-  }
-  // After the last promotion, the source may be shut down.
-  progress_.remarks = mirror_.is_finished ? Remarks() : std::move(all);
+  std::set lasting{Kind::kNameTaken, Kind::kNotCopied, Kind::kMissingUser, Kind::kDiverged};
+  for (const MirrorRemark& remark : all) lasting.erase(remark.kind);
+  for (MirrorRemark& remark : progress_.remarks)
+    if (!has_completed && lasting.contains(remark.kind)) all.push_back(std::move(remark));
+  std::copy_n(progress_.refusals.begin(), std::min(progress_.refusals.size(), kRemarksOfKindMax),
+              std::back_inserter(all));
+  for (const auto& [topic, remark] : progress_.lowered) all.push_back(remark);
+  // After the last promotion, it only matters whether the source can still be watched.
+  if (mirror_.is_finished) all = has_read_ ? Remarks() : remarks_;
+  progress_.remarks = std::move(all);
 }
 
 bool Round::run(Task& task) {
   const bool has_completed = run_steps(task);
+  if (has_read_ && is_current()) keep_differences(task);
   if (is_current()) publish_remarks(has_completed);
   return has_completed && has_all_offsets_;
 }
 
-bool Round::run_steps(Task& task) {
-  if (const Result<> done = read(task); !done) {
+bool Round::read_or_remark(Task& task) {
+  const Result<> done = read(task);
+  has_read_ = done.has_value();
+  if (!done)
     remarks_.push_back({Kind::kSourceFailed, "", -1,
-                        fmt::format("Copying from the source {} has failed: {}.",
-                                    mirror_.spec.source, done.error().message)});
-    return false;
-  }
+                        fmt::format("The source {} cannot be read: {}.", mirror_.spec.source,
+                                    done.error().message)});
+  return has_read_;
+}
+
+bool Round::run_steps(Task& task) {
+  if (!read_or_remark(task)) return false;
   runtime_.note(kNoteRoundRead, [&](Note& note) {
     note.says("has read {} topics and {} groups for round {:x} of mirror {}", copies_.size(),
               groups_.size(), number_, mirror_.spec.name);
@@ -142,14 +147,17 @@ bool Round::run_steps(Task& task) {
   });
   const bool have_arrived = await_partitions(task);
   std::vector<MirrorOffset> offsets = collect_offsets();
-  if (!have_arrived) return false;
+  if (!have_arrived) {
+    if (has_groups()) held_ = ask_for_held_offsets(task);
+    return false;
+  }
   runtime_.note(kNoteRoundArrived, [&](Note& note) {
     note.says("completes round {:x} of mirror {} with {} offsets; {} topics are outside it",
               number_, mirror_.spec.name, offsets.size(), wait_remarks_.size());
     for (const auto& [name, copy] : copies_) note.about(subject::topic(copy.topic.name));
     for (const auto& [name, group] : groups_) note.about(subject::group(name));
   });
-  commit(task, std::move(offsets));
+  keep_refusals(commit(task, std::move(offsets)));
   // The completion lets the partitions compact, which must not happen by the lower value.
   if (const Result<> stored = store_raises(task); !stored) {
     remarks_.push_back(unread("", "The configs", stored.error()));
@@ -158,13 +166,39 @@ bool Round::run_steps(Task& task) {
   complete(task);
   if (const Result<> deleted = delete_offsets(task); !deleted) {
     has_all_offsets_ = false;
-    remarks_.push_back({Kind::kSourceFailed, "", -1,
-                        fmt::format("Groups may have offsets here that the source has deleted: {}.",
-                                    deleted.error().message)});
+    group_remarks_.push_back(
+        {Kind::kSourceFailed, "", -1,
+         fmt::format("Groups may have offsets here that the source has deleted: {}.",
+                     deleted.error().message)});
   }
   if (has_all_offsets_)
     progress_.completed = std::max(progress_.completed.value_or(began_), began_);
   return true;
+}
+
+// An earlier refusal stands while its group has not been read and sent again.
+void Round::keep_refusals(Remarks refusals) {
+  Names named;
+  for (const MirrorRemark& one : refusals) named.insert(one.subject);
+  for (MirrorRemark& earlier : progress_.refusals) {
+    const auto group = groups_.find(earlier.subject);
+    if (!named.contains(earlier.subject) &&
+        (group == groups_.end() ? groups_error_.has_value() : !group->second.errors.empty()))
+      refusals.push_back(std::move(earlier));
+  }
+  progress_.refusals = std::move(refusals);
+}
+
+void Round::drop_compared_remarks() {
+  group_remarks_.clear();
+  const std::string& prefix = mirror_.spec.prefix;
+  std::erase_if(sync_remarks_, [&](const MirrorRemark& remark) {
+    if (!access_ && remark.text == unread("", "The users and rules", access_.error()).text)
+      return true;
+    return remark.subject.starts_with(prefix) && !groups_.contains(remark.subject) &&
+           listing_.topics.contains(remark.subject.substr(prefix.size())) &&
+           image().find_topic(std::string_view(remark.subject)) == nullptr;
+  });
 }
 
 // The order is the promise. A start is read before the offsets that allowed its deletion, and an
@@ -173,39 +207,41 @@ bool Round::run_steps(Task& task) {
 // one after them must show the same ids.
 Result<> Round::read(Task& task) {
   const std::vector<MirrorTopic> following = own_topics(true);
-  std::vector<MirrorTopic> watched = is_final_ ? std::vector<MirrorTopic>() : own_topics(false);
+  std::vector<MirrorTopic> watched = own_topics(false);
   watched.insert(watched.end(), following.begin(), following.end());
   TRY(reader_.begin(task, mirror_, limit_));
   before_ = survey(task, watched);
   const Listing first = TRY(reader_.list_topics(task));
-  TopicOffsets starts =
-      reader_.read_offsets(task, first, names_at_source(first, following), Reader::Bound::kStart);
+  starts_ = reader_.read_offsets(task, first, names_at_source(first, unpaused(following)),
+                                 Reader::Bound::kStart);
   read_groups(task, first);
   TRY(reader_.catch_up(task));
   const Listing listing = TRY(reader_.list_topics(task));
   Names names = names_to_sync(listing);
-  names.merge(names_at_source(listing, watched));
-  TopicOffsets ends = reader_.read_offsets(task, listing, names, Reader::Bound::kEnd);
-  const Listing last = TRY(sync(task, listing));
-  std::erase_if(ends, [&](const auto& topic) {
-    return last.find(topic.first, listing.topics.at(topic.first).id) == nullptr;
-  });
-  if (!is_final_) watch_promoted(last, ends);
+  names.merge(names_at_source(listing, unpaused(watched)));
+  ends_ = reader_.read_offsets(task, listing, names, Reader::Bound::kEnd);
+  listing_ = TRY(only_compares_ ? read_settings(task, listing) : sync(task, listing));
+  for (const auto& [offsets, then] : {std::pair(&starts_, &first), std::pair(&ends_, &listing)})
+    std::erase_if(*offsets, [&](const auto& topic) {
+      return listing_.find(topic.first, then->topics.at(topic.first).id) == nullptr;
+    });
   for (MirrorTopic& topic : own_topics(true)) {
     const std::string name = topic.mirror.source_topic;
     Copy& copy = copies_[name];
     copy.is_new = !before_.contains({topic.id, 0}) &&
                   std::ranges::count(following, topic.id, &MirrorTopic::id) == 0;
     copy.owns_offsets = first.find(name, topic.mirror.source_id) != nullptr;
-    if (copy.owns_offsets && starts[name]) copy.starts = *std::move(starts[name]);
-    if (last.find(name, topic.mirror.source_id) && ends.contains(name))
-      copy.ends = std::move(ends[name]);
+    if (const auto starts = starts_.find(name); copy.owns_offsets && starts != starts_.end())
+      copy.starts = starts->second.value_or(std::vector<Offset>());
+    if (listing_.find(name, topic.mirror.source_id) && ends_.contains(name))
+      copy.ends = ends_.at(name);
     else
       copy.ends = fail(Errc::kNotFound, "the topic is deleted, or the login may not describe it");
     copy.topic = std::move(topic);
   }
-  std::erase_if(progress_.final_rounds,
-                [&](const auto& one) { return !image().find_topic(one.first); });
+  const auto is_gone = [&](const auto& one) { return !image().find_topic(one.first); };
+  std::erase_if(progress_.final_rounds, is_gone);
+  std::erase_if(progress_.lowered, is_gone);
   std::erase_if(progress_.first_copies, [&](const auto& one) {
     return find_following(one.first.first, one.first.second) == nullptr;
   });
@@ -214,67 +250,27 @@ Result<> Round::read(Task& task) {
 
 void Round::read_groups(Task& task, const Listing& listing) {
   const auto require = [&](const auto& result) {
-    if (!result) has_all_groups_ = false;
-    if (!result && std::exchange(has_all_offsets_, false))
-      remarks_.push_back(unread("", "The list of groups", result.error()));
+    if (result || groups_error_) return;
+    groups_error_ = result.error();
+    has_all_offsets_ = false;
+    group_remarks_.push_back(unread("", "The list of groups", result.error()));
   };
-  const bool has_groups = !mirror_.spec.groups.empty() && !mirror_.is_finished;
   // A group whose coordinator moves is in no broker's list, and a deposed coordinator has old
   // offsets. So a final round needs the same leaders of the offsets topic before and after.
   const auto confirm_coordinators = [&] {
     const std::string name(kOffsetsTopic);
-    if (has_groups && is_final_ && listing.topics.contains(name))
+    if (has_groups() && is_final_ && listing.topics.contains(name))
       require(reader_.read_offsets(task, listing, {name}, Reader::Bound::kEnd).at(name));
   };
   confirm_coordinators();
-  if (has_groups && is_final_) require(reader_.check_sees_all_groups(task));
-  if (has_groups) require(reader_.list_groups(task, listing, groups_));
-  if (is_final_) reader_.describe_groups(task, groups_);
+  if (has_groups()) require(reader_.check_sees_all_groups(task, listing));
+  if (has_groups()) require(reader_.list_groups(task, listing, groups_));
+  if (is_final_ || only_compares_) reader_.describe_groups(task, groups_);
   // Every round with a higher number reads its offsets after these groups were seen to be empty.
-  number_ = static_cast<int64_t>(progress_.term.value) << 32 | ++progress_.rounds;
+  if (!only_compares_)
+    number_ = static_cast<int64_t>(progress_.term.value) << 32 | ++progress_.rounds;
   reader_.read_commits(task, groups_, is_final_);
   confirm_coordinators();
-}
-
-void Round::watch_promoted(const Listing& listing, const TopicOffsets& ends) {
-  auto earlier = std::exchange(progress_.written, {});
-  // A finished mirror creates no topic, but a forgotten program may create one at the source.
-  for (const auto& [name, late] : listing.topics) {
-    if (!mirror_.is_finished || progress_.written.size() >= kRemarksOfKindMax) break;
-    const std::string local = mirror_.spec.prefix + name;
-    if (!late.is_selected || late.error || late.mirror.role != MirrorRole::kWritable) continue;
-    const TopicRecord* ours = image().find_topic(std::string_view(local));
-    if (ours == nullptr || (ours->mirror.mirror == mirror_.spec.name &&
-                            ours->mirror.source_id != late.id && late.mirror.source_id != ours->id))
-      progress_.written[late.id] =
-          MirrorRemark{Kind::kSourceWritten, name, -1,
-                       fmt::format("Topic {} {} at the old source.", name,
-                                   ours == nullptr ? "exists only" : "was created again")};
-  }
-  for (const MirrorTopic& topic : own_topics(false)) {
-    const SourceTopic* source = listing.find(topic.mirror.source_topic, topic.mirror.source_id);
-    if (source == nullptr || source->mirror.role == MirrorRole::kFollowing) continue;
-    // The source has followed this topic since, and a planned promotion leads back to it.
-    if (source->mirror.source_id == topic.id && topic.mirror.role == MirrorRole::kSealed) continue;
-    progress_.written.insert(earlier.extract(topic.id));
-    const char* advice =
-        source->mirror.source_id == topic.id && source->mirror.role == MirrorRole::kWritable
-            ? ". After a takeover, run `taffrail mirror add --rejoin` on the old primary"
-            : "";
-    const auto found = ends.find(topic.mirror.source_topic);
-    if (found == ends.end() || !found->second) continue;
-    for (int32_t index = 0; index < std::ssize(*found->second); ++index) {
-      const Offset fork =
-          index < topic.partitions ? before_[{topic.id, index}].state.fork : Offset(0);
-      const Offset end = (*found->second)[index];
-      if (fork == kNoOffset || end <= fork) continue;
-      progress_.written[topic.id] =
-          on_partition(Kind::kSourceWritten, topic.name, index,
-                       fmt::format("was promoted at offset {}, but ends at {} in the source{}",
-                                   fork.value, end.value, advice));
-      break;
-    }
-  }
 }
 
 bool Round::was_level() const {
@@ -449,13 +445,28 @@ bool Round::find_obstacles(const MirrorTopic& topic, Remarks& obstacles) {
   return true;
 }
 
-MirrorReply Round::run_final(Task& task, const MirrorRequest& request) {
-  is_final_ = true;
+std::vector<MirrorTopic> Round::take_request(const MirrorRequest& request) {
   limit_ = began_ + Duration::from_ms(request.timeout_ms) * 9 / 10;
   requested_.insert(request.topics.begin(), request.topics.end());
-  MirrorReply reply{.topics = own_topics(true)};
+  std::vector<MirrorTopic> topics = own_topics(true);
   const auto is_other = [&](const MirrorTopic& topic) { return !requested_.contains(topic.id); };
-  if (!requested_.empty()) is_whole_ = std::erase_if(reply.topics, is_other) == 0;
+  if (!requested_.empty()) is_whole_ = std::erase_if(topics, is_other) == 0;
+  return topics;
+}
+
+void Round::add_partitions(const MirrorTopic& topic, MirrorReply& reply) {
+  const Result<std::vector<Offset>>& ends = copies_[topic.mirror.source_topic].ends;
+  const auto known = static_cast<int32_t>(ends ? ends->size() : 0);
+  for (int32_t index = 0; index < std::max(topic.partitions, known); ++index) {
+    MirrorPartition& partition = reply.partitions.emplace_back(latest_[{topic.id, index}]);
+    partition.key = {topic.id, index};
+    partition.source_end = index < known ? (*ends)[index] : kNoOffset;
+  }
+}
+
+MirrorReply Round::run_final(Task& task, const MirrorRequest& request) {
+  is_final_ = true;
+  MirrorReply reply{.topics = take_request(request)};
   if (mirror_.is_paused || reply.topics.size() < requested_.size()) {
     reply.remarks.push_back({Kind::kOutsideRounds, "", -1,
                              mirror_.is_paused ? "The mirror is paused."
@@ -466,6 +477,8 @@ MirrorReply Round::run_final(Task& task, const MirrorRequest& request) {
   for (const auto& [name, copy] : copies_)
     if (copy.is_new && requested_.empty()) reply.topics.push_back(copy.topic);
   reply.mirrors.push_back({mirror_});
+  const bool compares = request.action == MirrorRequest::Action::kCompare;
+  if (compares) drop_compared_remarks();
   for (MirrorRemark& remark : all_remarks()) {
     const bool is_warning = remark.kind == Kind::kMovedGroup || remark.kind == Kind::kMissingUser ||
                             remark.kind == Kind::kNameTaken;
@@ -482,15 +495,24 @@ MirrorReply Round::run_final(Task& task, const MirrorRequest& request) {
     latest_ = survey(task, reply.topics);
     reply.remarks.clear();
   }
-  for (const MirrorTopic& topic : reply.topics) {
-    const Result<std::vector<Offset>>& ends = copies_[topic.mirror.source_topic].ends;
-    const auto known = static_cast<int32_t>(ends ? ends->size() : 0);
-    for (int32_t index = 0; index < std::max(topic.partitions, known); ++index) {
-      MirrorPartition& partition = reply.partitions.emplace_back(latest_[{topic.id, index}]);
-      partition.key = {topic.id, index};
-      partition.source_end = index < known ? (*ends)[index] : kNoOffset;
-    }
-  }
+  // They move their starts a moment later still.
+  const auto awaits_start = [](const MirrorDifference& one) {
+    return one.kind() == "deletions" && one.effect == MirrorDifference::Effect::kWaits;
+  };
+  std::vector<MirrorDifference> differences = compare();
+  for (const Instant until = deadline_in(1_s);
+       reply.remarks.empty() && std::ranges::any_of(differences, awaits_start) &&
+       runtime_.now() < until && runtime_.sleep_for(task, 20_ms);
+       differences = compare())
+    latest_ = survey(task, reply.topics);
+  if (compares) add_source_offsets(reply);
+  if (compares) reply.differences = std::move(differences);
+  // The command of version 0.5 knows only obstacles.
+  if (!compares && reply.remarks.empty())
+    for (const MirrorDifference& one : differences)
+      if (one.effect != MirrorDifference::Effect::kWarns)
+        reply.remarks.push_back({Kind::kBehind, one.subject(), -1, one.text});
+  for (const MirrorTopic& topic : reply.topics) add_partitions(topic, reply);
   return reply;
 }
 

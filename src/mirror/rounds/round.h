@@ -1,10 +1,12 @@
 // One round of one mirror. round.cc reads the source and waits for the partitions, sync.cc copies
-// topics, configs and access, commit.cc copies offsets, and deleted_offsets.cc their deletion.
+// topics, configs and access, commit.cc copies offsets, held_offsets.cc their deletion, and
+// describe.cc compares the two clusters.
 #pragma once
 
 #include <tuple>
 
 #include "mirror/fill/offset_sender.h"
+#include "mirror/rounds/differences.h"
 #include "mirror/rounds/reader.h"
 
 namespace taffrail::mirror::rounds {
@@ -32,22 +34,31 @@ struct Progress {
 
   std::optional<Instant> completed;  ///< When the last completed round began.
   Remarks remarks;
-  std::map<TopicId, MirrorRemark> written;  ///< They stay while the source is unreachable.
+  Remarks refusals;  ///< What the coordinators have said against the last copied offsets.
+  std::map<std::string, std::string> refused_topics;  ///< As in a SiteDescription.
+  std::map<TopicId, MirrorRemark> lowered;  ///< The copies whose local retention had to fall.
+  std::optional<ConfigMap> stranded;        ///< It is newer than MirrorFindings::stranded.
+
+  const ConfigMap& stranded_in(const ClusterImage& image, const std::string& name) const;
 };
 
 /// The term in which this node leads group 0, if it does.
 std::optional<Term> leading_term(BrokerContext& broker);
 Duration round_interval(const ClusterImage& image);
+/// The names of those of `topics` that the source still has.
+Names names_at_source(const Listing& listing, const std::vector<MirrorTopic>& topics);
 
 class Round {
  public:
   /// The references outlive it.
   Round(Service& service, Reader& reader, Progress& progress, MirrorRecord mirror);
 
-  /// Call one of these two, once. This one returns whether it has completed without an error of the
-  /// source, and leaves its remarks in the Progress.
+  /// Call one of these three, once. This one returns whether it has completed without an error of
+  /// the source, and leaves its remarks in the Progress.
   bool run(Task& task);
   MirrorReply run_final(Task& task, const MirrorRequest& request);
+  /// Reads and compares both clusters, and copies nothing.
+  MirrorReply run_comparison(Task& task, const MirrorRequest& request);
 
  private:
   using Kind = MirrorRemark::Kind;
@@ -84,15 +95,23 @@ class Round {
   Remarks all_remarks() const;
   void publish_remarks(bool has_completed);
 
+  bool has_groups() const { return !mirror_.spec.groups.empty() && !mirror_.is_finished; }
+  /// Returns the following topics that the request is about.
+  std::vector<MirrorTopic> take_request(const MirrorRequest& request);
+  void add_partitions(const MirrorTopic& topic, MirrorReply& reply);
+
   bool run_steps(Task& task);
+  bool read_or_remark(Task& task);
   Result<> read(Task& task);
   void read_groups(Task& task, const Listing& listing);
-  void watch_promoted(const Listing& listing, const TopicOffsets& ends);
   /// Whether every partition had all that the round has read, before that was read.
   bool was_level() const;
   bool await_partitions(Task& task);
   Standing judge(const Copy& copy);
   bool is_in_first_copy(const Copy& copy);
+  void keep_refusals(Remarks refusals);
+  /// Removes the remarks that the comparison repeats under a name that can be accepted.
+  void drop_compared_remarks();
   void complete(Task& task);
   /// Returns whether waiting may remove all the remarks that it has added.
   bool find_obstacles(const MirrorTopic& topic, Remarks& obstacles);
@@ -115,16 +134,28 @@ class Round {
   // In commit.cc.
   std::vector<MirrorOffset> collect_offsets();
   OffsetSender offset_sender();
-  void commit(Task& task, std::vector<MirrorOffset> offsets);
+  /// Returns the refusals of the coordinators.
+  Remarks commit(Task& task, std::vector<MirrorOffset> offsets);
   /// Removes the groups that are, or may be, queues in use here.
   void spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed);
 
-  // In deleted_offsets.cc.
-  /// What the coordinators here have from before this round. Nothing if one has not answered.
-  std::optional<std::vector<MirrorOffset>> ask_for_older_offsets(Task& task);
+  // In held_offsets.cc.
+  /// What the coordinators here have. Nothing if one has not answered.
+  std::optional<std::vector<HeldOffset>> ask_for_held_offsets(Task& task);
   /// The topic of `held`, if that is in this round, and `groups` lack the offset without an error.
   const Copy* find_if_lacking(const SourceGroups& groups, const MirrorOffset& held) const;
   Result<> delete_offsets(Task& task);
+
+  // In describe.cc.
+  /// It stands in for sync() in a round that only compares.
+  Result<Listing> read_settings(Task& task, const Listing& listing);
+  /// With `only`, they describe the positions of just those groups.
+  SiteDescription describe_source(const std::optional<Names>& only) const;
+  SiteDescription describe_here(const std::optional<Names>& only) const;
+  std::vector<MirrorDifference> compare() const;
+  /// Turns the differences that would refuse a promotion into remarks and findings.
+  void keep_differences(Task& task);
+  void add_source_offsets(MirrorReply& reply) const;
 
   Service& service_;
   BrokerContext& broker_;
@@ -136,21 +167,32 @@ class Round {
   int64_t number_ = 0;
 
   bool is_final_ = false;
+  bool only_compares_ = false;
   bool is_whole_ = true;  ///< It is not the final round of only some topics.
   std::set<TopicId> requested_;
   Instant limit_ = Instant::never();
 
   Survey before_;  ///< From before the source was read.
   Survey latest_;
+  bool has_read_ = false;  ///< The next five describe the source.
+  Listing listing_;
+  TopicOffsets starts_;
+  TopicOffsets ends_;
   SourceGroups groups_;
+  Result<MirrorAccess> access_;
+  std::optional<Error> groups_error_;  ///< Why the source's list of groups may be incomplete.
+  bool is_open_at_source_ = false;     ///< These two come from read_settings().
+  Names paused_at_source_;
+  std::optional<std::vector<HeldOffset>> held_;
+  bool has_held_values_ = true;
   std::map<std::string, Copy> copies_;  ///< By the names at the source.
   Names configured_topics_;             ///< Those whose configs were read and are stored.
   ConfigMap raises_;                    ///< By topic, the values that the first sync() delayed.
   bool has_all_offsets_ = true;
-  bool has_all_groups_ = true;  ///< The source's list of groups has not failed.
   Remarks remarks_;
-  Remarks sync_remarks_;  ///< Those of the last sync().
-  Remarks wait_remarks_;  ///< Those on the last survey.
+  Remarks group_remarks_;  ///< The comparison says the same, by names that can be accepted.
+  Remarks sync_remarks_;   ///< Those of the last sync().
+  Remarks wait_remarks_;   ///< Those on the last survey.
 };
 
 }  // namespace taffrail::mirror::rounds

@@ -43,14 +43,20 @@ class RoundKeeper final : public Rounds {
   }
 
   void describe(MirrorStatus& status) const override {
-    const auto found = mirrors_.find(status.record.spec.name);
-    if (found == mirrors_.end() || found->second == nullptr) return;
-    const Progress& progress = *found->second;
-    if (leading_term(broker_) != progress.term) return;
+    const std::string& name = status.record.spec.name;
+    const auto found = mirrors_.find(name);
+    static const Progress kNoProgress;
+    const bool has_progress = found != mirrors_.end() && found->second != nullptr &&
+                              leading_term(broker_) == found->second->term;
+    const Progress& progress = has_progress ? *found->second : kNoProgress;
     if (progress.completed && !status.record.is_finished)
       status.round_age_ms = (broker_.runtime().now() - *progress.completed).ms();
-    if (!status.record.is_paused && !status.record.is_finished) status.remarks = progress.remarks;
-    for (const auto& [topic, remark] : progress.written) status.remarks.push_back(remark);
+    for (const MirrorRemark& remark : progress.remarks)
+      if (status.record.is_finished ? remark.kind == MirrorRemark::Kind::kSourceFailed
+                                    : !status.record.is_paused)
+        status.remarks.push_back(remark);
+    for (const auto& [topic, text] : progress.stranded_in(image(), name))
+      status.remarks.push_back({MirrorRemark::Kind::kSourceWritten, topic, -1, text});
   }
 
   MirrorReply run_final(Task& task, const MirrorRequest& request) override {
@@ -61,7 +67,11 @@ class RoundKeeper final : public Rounds {
     const std::shared_ptr<Progress> progress = progress_of(request.mirror);
     if (progress == nullptr) return {ErrorCode::kNotController, "the metadata has another leader"};
     Reader reader(service_);
-    MirrorReply reply = Round(service_, reader, *progress, *record).run_final(task, request);
+    Round round(service_, reader, *progress, *record);
+    MirrorReply reply =
+        request.action == MirrorRequest::Action::kFinalRound || request.is_final_round
+            ? round.run_final(task, request)
+            : round.run_comparison(task, request);
     reader.close(task);
     return reply;
   }
@@ -110,12 +120,13 @@ class RoundKeeper final : public Rounds {
       seen = {progress->term, record->serial};
       began = runtime.now();
       retry_at = Instant::never();
+      const bool is_finished = record->is_finished;
       if (Round(service_, reader, *progress, *record).run(task)) {
         backoff.reset();
         if (std::exchange(failures, 0) >= kFailuresBeforeWarning)
           runtime.log().info("mirror", "mirror {} completes its rounds again", name);
       } else {
-        if (!progress->remarks.empty() && ++failures == kFailuresBeforeWarning)
+        if (!is_finished && !progress->remarks.empty() && ++failures == kFailuresBeforeWarning)
           runtime.log().warn("mirror",
                              "mirror {0} completes no round; see `taffrail mirror show {0}`", name);
         reader.close(task);

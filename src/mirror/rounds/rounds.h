@@ -21,7 +21,7 @@ class Rounds {
   virtual void on_applied() = 0;
   /// Fills in the age and the remarks, for `status.record`.
   virtual void describe(MirrorStatus& status) const = 0;
-  /// Serves kFinalRound.
+  /// Serves kFinalRound and kCompare.
   virtual MirrorReply run_final(Task& task, const MirrorRequest& request) = 0;
   virtual void stop(Task& task) = 0;
 };
@@ -31,9 +31,9 @@ std::unique_ptr<Rounds> make_rounds(Service& service);
 
 /// Serves kCheck, on shard 0 of any node. It changes nothing.
 MirrorReply check_mirror(Task& task, Service& service, const MirrorRequest& request);
-/// Serves kOlderOffsets on any shard.
-Result<MirrorReply> list_older_offsets(Task& task, BrokerContext& broker,
-                                       const MirrorRequest& request, Instant deadline);
+/// Serves kHeldOffsets and kOlderOffsets on any shard.
+Result<MirrorReply> list_held_offsets(Task& task, BrokerContext& broker,
+                                      const MirrorRequest& request, Instant deadline);
 /// Serves kCommit and kCheckQueues on any shard, and takes each group to its coordinator's shard.
 Result<MirrorReply> commit_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request,
                                    Instant deadline);

@@ -5,6 +5,7 @@
 
 #include "api/quorum.h"
 #include "controller/configs/group_configs.h"
+#include "controller/tier/configs.h"
 #include "mirror/rounds/access.h"
 #include "mirror/rounds/configs.h"
 #include "mirror/rounds/round.h"
@@ -115,9 +116,10 @@ Result<Listing> Round::sync(Task& task, const Listing& listing) {
   TRY(reader_.catch_up(task));
   SourceConfigs of_topics = TRY(reader_.read_configs(task, Type::kTopic, names));
   const SourceConfigs of_groups = TRY(reader_.read_configs(task, Type::kGroup, groups));
-  Result<MirrorAccess> access;
-  if (mirror_.spec.copies_access && !mirror_.was_promoted)
-    access = read_access(task, broker_, reader_, sync_remarks_);
+  if (mirror_.spec.copies_access && !mirror_.is_finished)
+    access_ = read_access(task, broker_, reader_, sync_remarks_);
+  // After a promotion they are only compared.
+  Result<MirrorAccess> access = mirror_.was_promoted ? MirrorAccess() : access_;
   // This also proves that the identified broker has given all these answers.
   Listing last = TRY(reader_.list_topics(task));
   std::erase_if(of_topics, [&](const auto& topic) {
@@ -166,7 +168,8 @@ Result<> Round::sync_topics(Task& task, const Listing& listing, const SourceConf
       continue;
     }
     const TopicRecord* copy = image().find_topic(std::string_view(topic.name));
-    if (copy != nullptr && copy->mirror.source_id != source.id) continue;
+    // An excluded topic may have been deleted here since its name was chosen.
+    if (copy != nullptr ? copy->mirror.source_id != source.id : !source.is_selected) continue;
     topic.configs = configs_to_set(mirror_, name, *values, copy);
     if (const auto text = remark_on_segments(topic.name, *values); text && copy && !is_final_)
       remark({Kind::kNotCopied, topic.name, -1, *text});
@@ -174,6 +177,12 @@ Result<> Round::sync_topics(Task& task, const Listing& listing, const SourceConf
     if (mirror_.spec.has_own_retention &&
         (mirror_.spec.from == MirrorFrom::kFork || awaits_rescue(broker_, source.mirror)))
       keep_rescued_records(mirror_.spec, copy, topic.configs);
+    if (copy != nullptr &&
+        with_fitting_local_retention(image(), copy->configs, topic.configs) != topic.configs)
+      progress_.lowered[copy->id] = {
+          Kind::kNotCopied, topic.name, -1,
+          fmt::format("The local retention of topic {} was lowered to the source's retention.",
+                      topic.name)};
     stored[topic.name] = name;
     if (copy != nullptr) {
       if (topic.configs.empty() && topic.partitions <= std::ssize(copy->partitions)) continue;
@@ -188,6 +197,7 @@ Result<> Round::sync_topics(Task& task, const Listing& listing, const SourceConf
   if (configs.contains(std::string(security::kSchemasTopic)) &&
       reader_.first_schema_id() > image().mirror_floors().schema_id)
     TRY(submit(task, {.first_schema_id = reader_.first_schema_id()}));
+  std::map<std::string, std::string> refused_topics;
   const int64_t most = drawn_limit(runtime_, "mirror.pieces", kNewPartitionsMax / 10, 1);
   for (auto next = changed.begin(); next != changed.end();) {
     MirrorChange piece;
@@ -198,10 +208,13 @@ Result<> Round::sync_topics(Task& task, const Listing& listing, const SourceConf
     } while (next != changed.end() && partitions + next->partitions <= most);
     const auto refused = TRY(submit(task, std::move(piece)));
     for (const ItemReply& item : refused) {
-      stored.erase(item.name);
-      remark(refused_here(item.name, "the source's topic " + item.name, item.message));
+      const MirrorRemark refusal =
+          refused_here(item.name, "the source's topic " + item.name, item.message);
+      if (const auto gone = stored.extract(item.name)) refused_topics[gone.mapped()] = refusal.text;
+      remark(refusal);
     }
   }
+  progress_.refused_topics = std::move(refused_topics);
   if (begins) TRY(submit(task, {.ends_start = true}));
   configured_topics_.clear();
   for (const auto& [local, name] : stored) configured_topics_.insert(name);
@@ -240,7 +253,8 @@ Result<> Round::choose_first_offsets(Task& task, const Listing& listing,
   std::map<TopicId, MirrorTopic*> fresh;
   Names names;
   for (MirrorTopic& topic : topics) {
-    if (!topic.id.is_zero()) continue;
+    // A registry that lacks the older schemas would give their ids out again (I-F6).
+    if (!topic.id.is_zero() || topic.name == security::kSchemasTopic) continue;
     fresh[topic.mirror.source_id] = &topic;
     names.insert(topic.mirror.source_topic);
   }

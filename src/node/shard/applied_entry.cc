@@ -24,7 +24,7 @@ bool add_affected_topic(const R& record, std::vector<TopicId>& topics) {
   } else if constexpr (!kIsAnyOf<R, AllocateProducerIds, SetGroupConfigs, SetQuotas, AddRule,
                                  RemoveRule, SetCredential, SetSaltKey, SetToken, RemoveToken,
                                  SetLogout, MirrorRecord, RemoveMirror, MirrorFloors,
-                                 SetArchiveItem>) {
+                                 MirrorFindings, SetArchiveItem>) {
     return false;
   }
   return true;

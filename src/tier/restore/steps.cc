@@ -7,6 +7,7 @@
 #include "base/text/strings.h"
 #include "client/connection.h"
 #include "controller/image/rewinds.h"
+#include "controller/mirror/filters.h"
 #include "controller/tier/configs.h"
 #include "mirror/rounds/round.h"
 #include "mirror/service.h"
@@ -182,7 +183,10 @@ std::unexpected<Error> Steps::lacks_topic() const {
 
 Result<> Steps::try_creation(Task& task, const std::vector<MirrorTopic>& topics) {
   CreateTopicsCommand trial{{}, /*validate_only=*/true};
+  const ReservedNames reserved(image());
   for (const MirrorTopic& topic : topics) {
+    // A mirror reserves it against the trial, but not against the restore.
+    if (topic.name != security::kSchemasTopic && reserved.refusal(topic.name)) continue;
     trial.topics.push_back({topic.name, topic.partitions, topic.replicas, {}, topic.configs});
     // As for a mirror, the limits of teams do not apply to the pause.
     trial.topics.back().configs.erase(std::string(kRetentionPausedConfig));

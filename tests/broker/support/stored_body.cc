@@ -285,7 +285,8 @@ constexpr std::array kLoaders = {
     Loader{[](ByteView b) { return goes_round(b, decode_records, encode_records); },
            [] {
              return encode_records({mirror_round().mirror, RemoveMirror{"m"}, SetTopicMirror{},
-                                    MirrorFloors{}, SetArchiveItem{"k", "v"}});
+                                    MirrorFloors{}, MirrorFindings{"m", {{"t", "x"}}},
+                                    SetArchiveItem{"k", "v"}});
            }},
     Loader{[](ByteView b) {
              return goes_round(b, PartitionCommand::decode,

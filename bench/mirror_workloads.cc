@@ -5,7 +5,9 @@
 #include <fstream>
 
 #include "generator.h"
+#include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/list_offsets.h"
+#include "protocol/messages/offset_commit.h"
 #include "tool.h"
 #include "workloads.h"
 
@@ -150,11 +152,28 @@ Values idle_run(const Setup& setup, double&) {
 }
 
 // A writer changes to west at its first refusal.
-Values switch_run(const Setup& setup, double&) {
+/// Each group has an offset in ten partitions, and records left to read.
+void add_idle_groups(const Cluster& site, int32_t groups, int32_t partitions) {
+  Wire wire(find_coordinator(site.ports()[0], "idle", protocol::CoordinatorType::kGroup));
+  const double give_up = now() + 60;
+  for (int32_t group = 0; group < groups;) {
+    protocol::OffsetCommitRequest request{.group_id = fmt::format("idle-{}", group)};
+    request.topics.push_back({.name = kTopic});
+    for (int32_t i = 0; i < 10; ++i)
+      request.topics[0].partitions.push_back(
+          {.partition_index = (group + i) % partitions, .committed_offset = Offset(0)});
+    const auto response = wire.ask(request, 8);
+    if (!response || now() > give_up) die("the groups cannot commit");
+    if (response->topics.at(0).partitions.at(0).error_code == protocol::ErrorCode::kNone) ++group;
+  }
+}
+
+Values switch_run(const Setup& setup, int32_t groups) {
   constexpr int32_t kPartitions = 1000;
   const Cluster east = start_site(setup, "east");
   const Cluster west = start_site(setup, "west");
   const Requests requests = mirror_partitions(setup, east, west, kPartitions);
+  if (groups > 0) add_idle_groups(east, groups, kPartitions);
   Wire to_east(east.ports()[0]);
   Wire to_west(west.ports()[0]);
   struct Writer {
@@ -217,8 +236,12 @@ std::vector<Workload> mirror_workloads() {
            .ours = idle_run},
           {.name = "mirror-switch",
            .what = "a mirror of 1,000 partitions is promoted and reversed",
-           .targets = {{"writes paused, longest", false, 2, 1}},
-           .ours = switch_run}};
+           .targets = {{"writes paused, longest", false, 0.3, 0.2}},
+           .ours = [](const Setup& s, double&) { return switch_run(s, 0); }},
+          {.name = "mirror-switch-groups",
+           .what = "mirror-switch with 1,000 groups that have just committed",
+           .targets = {{"writes paused, longest", false, 1, 0.5}},
+           .ours = [](const Setup& s, double&) { return switch_run(s, 1000); }}};
 }
 
 }  // namespace taffrail::bench

@@ -158,8 +158,9 @@ Outcome<> Store::catch_up(Task& task, Instant deadline) {
 std::string Store::obstacle_of(const TopicLeader::Settings& settings) const {
   if (!settings.defect.empty() || settings.checks_offsets) return settings.defect;
   return fmt::format(
-      "topic {} lacks {}=true, so another registry may be writing it. Stop that registry, and run "
-      "`taffrail schema adopt`",
+      "topic {} lacks {}=true, so a mirror or another registry may be writing it. Promote that "
+      "mirror, "
+      "or else stop that registry, and run `taffrail schema adopt`",
       topic_, kCheckOffsetsConfig);
 }
 

@@ -74,7 +74,7 @@ TEST_F(Differences, SkippedSchemasRefuseWhereSkippedRecordsWarn) {
 
 TEST_F(Differences, AMovedGroupRefusesOnlyIfTheSourceHasGoneOn) {
   position() = {Offset(45), Origin::kLocal, 40};
-  EXPECT_EQ(verdict(), "");
+  EXPECT_EQ(verdict(), "warns offsets:g;");
   position() = {Offset(45), Origin::kLocal, 30};
   EXPECT_EQ(verdict(), "refuses offsets:g;") << "a trial has read ahead";
   position() = {Offset(30), Origin::kLocal, 40};
@@ -90,7 +90,7 @@ TEST_F(Differences, AMovedGroupRefusesOnlyIfTheSourceHasGoneOn) {
 
 TEST_F(Differences, ACommitOfTheLastReleaseIsJudgedByItsOffset) {
   position() = {Offset(45), Origin::kLocal};
-  EXPECT_EQ(verdict(), "");
+  EXPECT_EQ(verdict(), "warns offsets:g;");
   position() = {Offset(30), Origin::kLocal};
   EXPECT_EQ(verdict(), "refuses offsets:g;");
 }
@@ -112,6 +112,10 @@ TEST_F(Differences, RecordsAfterTheForkAreStranded) {
   EXPECT_EQ(verdict(), "");
   source.topics["t"].partitions[0].end = Offset(51);
   EXPECT_EQ(verdict(), "refuses stranded:t;");
+  source.topics["t"].role = {.role = MirrorRole::kFollowing, .source_cluster = "here"};
+  EXPECT_EQ(verdict(), "");
+  source.topics["t"].role.source_cluster = "third";
+  EXPECT_EQ(verdict(), "refuses stranded:t;");
   here.topics["t"].role = {};
   EXPECT_EQ(verdict(), "refuses stranded:t;") << "an accepted namesake stays reported";
 }
@@ -129,6 +133,8 @@ TEST_F(Differences, ARevokedRuleRefusesOnceItsCopyingHasEnded) {
 TEST_F(Differences, EqualRulesThatActDifferentlyWarn) {
   source.access = {.is_known = true, .rules = {{.name = "u", .principal = "User:ann"}}};
   here.access = source.access;
+  EXPECT_THAT(first_text(), HasSubstr("does not list: u."));
+  add_topic("u", 2);
   EXPECT_EQ(verdict(), "");
   source.may_allow_without_rules = true;
   EXPECT_THAT(first_text(),

@@ -80,15 +80,59 @@ TEST_F(MirrorsOfOneOperator, ARejoinWithoutOptionsToInheritMustChooseTheRules) {
   });
 }
 
-TEST_F(MirrorsOfOneOperator, TwoSitesNeverCopyEachOthersRules) {
+TEST_F(MirrorsOfOneOperator, TheOldSourceKeepsItsRulesUntilTheLastPromotion) {
   act([](Desk& d) {
+    const auto rules_at_east = [&] {
+      d.pass_rounds();
+      return client::AccessAdmin(d.east).rules(d.task, {}, d.soon()).value().size();
+    };
     d.spec.copies_access = true;
+    d.reserve(d.east, ResourceType::kTopic, "payroll");
     d.create(d.east, "first");
     d.begin();
-    EXPECT_THAT(d.promote({.which = {"east", "first"}, .source = &d.east, .reverse = "west"}),
-                testing::StartsWith("ok"));
-    EXPECT_THAT(d.add(), HasSubstr("copies this cluster's users and rules"));
-    d.create(d.west, "new");
+    PromotionOptions options{.which = {"east", "first"}, .source = &d.east, .reverse = "west"};
+    EXPECT_THAT(d.promote(options), testing::StartsWith("ok"));
+    revoke_all(d, d.east, "payroll");
+    EXPECT_EQ(rules_at_east(), 0U);
+    EXPECT_EQ(verdict_of(add_mirror(d.task, d.west, d.spec, d.soon(), {"rights"})), "ok");
+    MirrorSpec back = d.spec;
+    back.name = back.source = "west";
+    EXPECT_THAT(verdict_of(add_mirror(d.task, d.east, back, d.soon(), {"rights"})),
+                HasSubstr("copies this cluster's users and rules"));
+    options.which.topics.clear();
+    EXPECT_EQ(d.promote(options), "ok");
+    d.reserve(d.west, ResourceType::kTopic, "new");
+    EXPECT_EQ(rules_at_east(), 1U);
+  });
+}
+
+TEST_F(MirrorLeftovers, AFailbackRefusesATopicThatStayedSealed) {
+  act([](Desk& d) {
+    d.begin();
+    EXPECT_EQ(d.promote({.which = {"east"}, .source = &d.east, .reverse = "west"}), "ok");
+    const PromotionOptions back{.which = {"west"}, .source = &d.west, .reverse = "east"};
+    EXPECT_EQ(verdict_of(promote_mirror(d.task, d.east, back, d.soon())), "ok");
+    d.pass_rounds();
+    EXPECT_EQ(d.force(), "ok");
+    d.write();
+    EXPECT_EQ(d.rejoin(), "ok");
+    EXPECT_EQ(compare_mirror(d.task, d.east, {"west"}, d.soon()).value().at(0).name, "records:t");
+    EXPECT_THAT(verdict_of(promote_mirror(d.task, d.east, back, d.soon())),
+                HasSubstr("are sealed"));
+  });
+}
+
+TEST_F(MirrorLeftovers, AFindingStaysIfItsTopicIsOnlyHidden) {
+  act([](Desk& d) {
+    d.begin();
+    EXPECT_EQ(d.promote({.which = {"east"}}), "ok");
+    d.write();
+    d.pass_rounds();
+    d.reserve(d.east, ResourceType::kTopic, "t");
+    EXPECT_THAT(d.health(), HasSubstr("!Partition t-0"));
+    revoke_all(d, d.east, "t");
+    EXPECT_TRUE(client::Admin(d.east).delete_topic(d.task, "t", d.soon()));
+    EXPECT_EQ(d.health(), "");
   });
 }
 

@@ -46,7 +46,7 @@ TEST_F(MirrorMistakes, ARepeatedAddBringsNoRevokedRuleBack) {
     d.spec.copies_access = true;
     d.reserve(d.east, ResourceType::kTopic, "payroll");
     d.begin();
-    EXPECT_EQ(d.force(), "ok");
+    EXPECT_THAT(d.force(), testing::StartsWith("ok"));
     EXPECT_TRUE(client::AccessAdmin(d.west).remove_rules(d.task, {{.name = "payroll"}}, d.soon()));
     EXPECT_THAT(d.add(), HasSubstr("promoted"));
     EXPECT_EQ(d.rules(), 0U);

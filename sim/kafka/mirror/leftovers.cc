@@ -47,7 +47,7 @@ Result<> Trial::commit_at_both() {
     if (done)
       object(violated("I-F3 planned promotion", "a promotion sets a group back by 2 records")
                  .about(subject::group(group)));
-    return require(done || done.error().message.contains("--accept offsets:" + group));
+    return require(done || done.error().code == Errc::kRefused);
   }));
   ++history_.reached["promotions refused"];
   options.accepted = {"offsets:" + group};

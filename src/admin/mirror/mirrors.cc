@@ -74,22 +74,7 @@ std::vector<MirrorDifference> differences_of_kind(MirrorReply comparison, std::s
   return std::move(comparison.differences);
 }
 
-// Each would undo the other's changes.
-Result<> refuse_mutual_access(Task& task, const MirrorSite& site, const MirrorSpec& spec,
-                              const SourceIdentity& own) {
-  MirrorRequest request{.action = MirrorRequest::Action::kForks};
-  request.change.mirror.spec = spec;
-  const MirrorReply theirs = TRY(site.ask(task, request));
-  for (const MirrorStatus& status : theirs.mirrors)
-    if (const MirrorRecord& other = status.record;
-        other.source.cluster == own.cluster && other.spec.copies_access && !other.was_promoted)
-      return fail(Errc::kRefused, fmt::format("the source's mirror {} copies this cluster's users "
-                                              "and rules, so change them here, and use --no-access",
-                                              other.spec.name));
-  return {};
-}
-
-/// Lets `addition` begin, resume or end the copying of users and rules while topics follow. Either
+/// Lets `addition` begin, resume or end the copying of users and rules for a mirror in use. Either
 /// side may have revoked a right meanwhile, so the operator must accept any difference.
 Result<> change_access(Task& task, const MirrorSite& site, const Accepted& accepted,
                        MirrorChange& addition) {
@@ -97,11 +82,12 @@ Result<> change_access(Task& task, const MirrorSite& site, const Accepted& accep
   if (!spec.copies_access && !is_accepted(accepted, {.name = "rights"})) return {};
   const MirrorReply listed = TRY(site.list(task));
   if (spec.copies_access && addition.mirror.source.is_taffrail)
-    TRY(refuse_mutual_access(task, site, spec, listed.identity));
+    TRY(refuse_mutual_access(TRY(site.describe_source(task, spec)), listed.identity));
   const auto known = std::ranges::find_if(
       listed.mirrors, [&](const MirrorStatus& one) { return one.record.spec.name == spec.name; });
-  if (known == listed.mirrors.end() ||
-      std::ranges::none_of(mirrored_topics(listed, spec.name), &MirroredTopic::follows) ||
+  if (known == listed.mirrors.end() || known->record.is_finished ||
+      known->record.source != addition.mirror.source ||
+      mirrored_topics(listed, spec.name).empty() ||
       (spec.copies_access && known->record.spec.copies_access && !known->record.was_promoted))
     return {};
   addition.is_forced = true;
@@ -194,6 +180,8 @@ Result<std::vector<std::string>> remove_mirror(Task& task, client::Cluster& clus
                         "nothing would report these records any more"));
       for (const MirrorDifference& one : comparison->differences)
         if (one.name.empty() || one.kind() == "stranded") warnings.push_back(one.text);
+      if (comparison->identity.cluster.empty())
+        warnings.emplace_back("Nothing has checked whether records are stranded at the source.");
     }
     if (std::ranges::any_of(listed.topics,
                             [](const MirrorTopic& t) { return t.mirror.was_forced; }))

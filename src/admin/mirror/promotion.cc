@@ -93,7 +93,7 @@ class Promoter {
     if (!options_.is_forced)
       for (const MirroredTopic& topic : following_) TRY(refuse_if_halted(topic));
     if (source_) TRY(check_source_identity(task, *source_, status().record));
-    if (!following_.empty()) TRY(check_none_stays_sealed(task));
+    if (!following_.empty() || !status().record.is_finished) TRY(check_none_stays_sealed(task));
     if (!options_.reverse.empty()) TRY(prepare_reverse(task, selected));
     remarks_ = status().remarks;
     // A mirror may outlast its last following topic, which was kept or deleted.
@@ -534,7 +534,8 @@ class Promoter {
     const bool is_in_use =
         std::ranges::any_of(mirrored_topics(there, spec.name), &MirroredTopic::follows);
     for (const MirrorStatus& other : there.mirrors)
-      if (is_in_use && other.record.spec.name == spec.name) spec = other.record.spec;
+      if (is_in_use && other.record.spec.name == spec.name) in_use_ = other.record;
+    if (in_use_) spec = in_use_->spec;
     if (status().record.spec.has_own_retention && !spec.has_own_retention)
       return fail(Errc::kRefused,
                   fmt::format("the source's mirror {} lacks --retention own, so it would delete "
@@ -545,7 +546,7 @@ class Promoter {
     erase_remarks(*check, MirrorRemark::Kind::kNameTaken);
     // The final round copies it, unless the copying has ended. The comparison reports that.
     if (const std::string removal = take_removal_of_access(*check);
-        !removal.empty() && status().record.was_promoted)
+        !removal.empty() && status().record.was_promoted && is_whole())
       warn("At the old source: " + removal);
     if (const Result<> clear = refuse_obstacles(*check); !clear)
       return fail(clear.error(), "the source cannot follow this cluster");
@@ -598,6 +599,27 @@ class Promoter {
     return {};
   }
 
+  /// The old source is the primary of some topics until the last promotion, and until then its
+  /// users and rules must not be replaced.
+  Result<> add_reversed(Task& task, const TopicId& sealed) {
+    const MirrorRecord own = TRY(here_.list(task, name_)).mirrors.front().record;
+    MirrorChange addition{.kind = MirrorChangeKind::kAdd, .mirror = reversed_};
+    addition.topics.push_back({.id = sealed});
+    const bool wants_access = own.spec.copies_access && own.is_finished;
+    if (!in_use_) addition.mirror.spec.copies_access = wants_access;
+    TRY(source_->change(task, addition));
+    if (!in_use_ || !wants_access || in_use_->spec.copies_access) return {};
+    addition.is_forced = addition.mirror.spec.copies_access = true;
+    addition.mirror.serial =
+        TRY(source_->list(task, options_.reverse)).mirrors.front().record.serial;
+    if (const auto added = source_->change(task, std::move(addition)); !added)
+      warn(
+          fmt::format("the old source copies no users and rules, until you add its mirror {} again "
+                      "with --access: {}",
+                      options_.reverse, added.error().text()));
+    return {};
+  }
+
   Result<> reverse(Task& task, const MirroredTopics& promoted) {
     TRY(check_history(task, promoted));
     auto originals = topics_by_id(mirrored_topics(TRY(source_->list(task))));
@@ -622,9 +644,7 @@ class Promoter {
     if (!turning.empty() && !is_whole())
       warn("the old source now reserves the names that its mirror selects; create topics here");
     if (!turning.empty()) {
-      MirrorChange addition{.kind = MirrorChangeKind::kAdd, .mirror = reversed_};
-      addition.topics.push_back({.id = turning.front().id});
-      TRY(source_->change(task, std::move(addition)));
+      TRY(add_reversed(task, turning.front().id));
       TRY(source_->follow(task, options_.reverse, turning));
     }
     turned.insert(turned.end(), turning.begin(), turning.end());
@@ -647,6 +667,7 @@ class Promoter {
   std::vector<MirrorRemark> remarks_;          ///< Those of the newest round.
   std::vector<MirrorDifference> differences_;  ///< Likewise.
   MirrorRecord reversed_;
+  std::optional<MirrorRecord> in_use_;  ///< The reversed mirror, if topics follow it already.
   Standstill standstill_{options_.standstill, options_.source != nullptr, options_.accepted};
   bool can_compare_ = true;
   bool has_compared_ = false;

@@ -116,17 +116,11 @@ class Rejoiner {
   }
 
  private:
-  Result<MirrorReply> describe_source(Task& task) const {
-    MirrorRequest request{.action = MirrorRequest::Action::kForks};
-    request.change.mirror.spec = spec_;
-    return here_.ask(task, request);
-  }
-
   /// The options belong to the pair of sites. They are those of a rejoin that is being repeated,
   /// or else of the mirror that took over, or else of the last mirror of this name here.
   Result<> inherit_options(Task& task, const MirrorReply& own) {
     spec_ = {.name = options_.name, .source = options_.source, .topics = ".*", .groups = ".*"};
-    const MirrorReply theirs = TRY(describe_source(task));
+    const MirrorReply theirs = TRY(here_.describe_source(task, spec_));
     const MirrorRecord* model = nullptr;
     for (const MirrorStatus& status : theirs.mirrors)
       if (const MirrorRecord& one = status.record; one.source.cluster == own.identity.cluster &&
@@ -158,7 +152,7 @@ class Rejoiner {
   }
 
   Result<std::string> read_forks(Task& task, const SourceIdentity& own) {
-    const MirrorReply forks = TRY(describe_source(task));
+    const MirrorReply forks = TRY(here_.describe_source(task, spec_));
     if (forks.identity != check_.identity)
       return fail(Errc::kFenced, "the source's file has changed meanwhile");
     copies_.clear();
@@ -178,6 +172,7 @@ class Rejoiner {
                   "--rejoin is for the old primary");
     for (const MirrorStatus& status : forks.mirrors)
       if (status.record.spec.name == their_mirror_.name) their_mirror_ = status.record.spec;
+    if (spec_.copies_access) TRY(refuse_mutual_access(forks, own));
     return "";
   }
 

@@ -46,6 +46,12 @@ Result<MirrorReply> MirrorSite::list(Task& task, const std::string& mirror) cons
   return ask(task, {.action = MirrorRequest::Action::kList, .mirror = mirror, .timeout_ms = 4000});
 }
 
+Result<MirrorReply> MirrorSite::describe_source(Task& task, const MirrorSpec& spec) const {
+  MirrorRequest request{.action = MirrorRequest::Action::kForks};
+  request.change.mirror.spec = spec;
+  return ask(task, request);
+}
+
 Result<MirrorReply> MirrorSite::compare(Task& task, const std::string& mirror,
                                         const MirroredTopics& topics, Duration time,
                                         bool is_final_round) const {
@@ -216,6 +222,16 @@ bool needs_own_pause(const MirroredTopic& sealed, const MirroredTopic& copy) {
 
 bool erase_remarks(MirrorReply& reply, MirrorRemark::Kind kind) {
   return std::erase_if(reply.remarks, [&](const MirrorRemark& r) { return r.kind == kind; }) > 0;
+}
+
+Result<> refuse_mutual_access(const MirrorReply& source, const SourceIdentity& own) {
+  for (const MirrorStatus& status : source.mirrors)
+    if (const MirrorRecord& other = status.record;
+        other.source.cluster == own.cluster && other.spec.copies_access && !other.was_promoted)
+      return fail(Errc::kRefused, fmt::format("the source's mirror {} copies this cluster's users "
+                                              "and rules, so change them here, and use --no-access",
+                                              other.spec.name));
+  return {};
 }
 
 std::string take_removal_of_access(MirrorReply& check) {

@@ -28,6 +28,8 @@ class MirrorSite {
   Result<MirrorReply> ask(Task& task, MirrorRequest request) const;
   /// An empty `mirror` stands for all. Otherwise the reply has exactly that mirror.
   Result<MirrorReply> list(Task& task, const std::string& mirror = {}) const;
+  /// The mirrors and topics of the cluster that the file `spec.source` names.
+  Result<MirrorReply> describe_source(Task& task, const MirrorSpec& spec) const;
   /// Sends kCompare about `topics`, or about all if there are none. Errors: also kUnsupported.
   Result<MirrorReply> compare(Task& task, const std::string& mirror, const MirroredTopics& topics,
                               Duration time, bool is_final_round = false) const;
@@ -69,6 +71,8 @@ MirroredTopic following_from_forks(MirroredTopic sealed, const MirroredTopic& co
 bool needs_own_pause(const MirroredTopic& sealed, const MirroredTopic& copy);
 /// Returns whether there were any.
 bool erase_remarks(MirrorReply& reply, MirrorRemark::Kind kind);
+/// Refuses if `source` copies the users and rules of `own`, because each would undo the other's.
+Result<> refuse_mutual_access(const MirrorReply& source, const SourceIdentity& own);
 /// Takes the list of what only the checked cluster has out of `check`. Empty if there is none.
 std::string take_removal_of_access(MirrorReply& check);
 /// Joins the first `most` texts, without a final stop.

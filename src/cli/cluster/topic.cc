@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "admin/health/raft_state.h"
+#include "admin/mirror/moved_groups.h"
 #include "admin/queues.h"
 #include "admin/retention_preview.h"
 #include "admin/stalls.h"
@@ -258,6 +259,7 @@ Result<ExitCode> topic_rm(Task& task, Session& session, const TopicRemoval& opti
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         TRY(cluster.connect_any(task, deadline));
         auto unfinished = admin::unfinished_by_topic(task, cluster, session.runtime.now() + 2_s);
+        auto moved = admin::offsets_in_copies(task, cluster, names, session.runtime.now() + 2_s);
         deadline = session.deadline();
         for (const std::string& name : names) {
           const int64_t kept_ms =
@@ -269,6 +271,8 @@ Result<ExitCode> topic_rm(Task& task, Session& session, const TopicRemoval& opti
                 task, printable(fmt::format(
                           "warning: queue {} had {} in topic {}", group,
                           count_of(static_cast<uint64_t>(count), "unfinished record"), name))));
+          for (const std::string& text : moved[name])
+            TRY(session.out.note(task, "warning: " + printable(text)));
           if (const std::string_view loss = loss_with_topic(name); !loss.empty())
             TRY(session.out.note(task,
                                  fmt::format("warning: with the removal of {}, {}", name, loss)));

@@ -131,9 +131,7 @@ Result<> run_rejoin(Task& task, Out& out, client::Cluster& cluster,
     for (const admin::RejoinedTopic& topic : topics) names.push_back(topic.name);
     return print_changed_topics(task, out, "to be sealed", names);
   }
-  MirrorRequest request{.action = MirrorRequest::Action::kForks};
-  request.change.mirror.spec = spec;
-  const MirrorReply other = TRY(admin::ask_about_mirrors(task, cluster, request, deadline));
+  const MirrorReply other = TRY(admin::MirrorSite(cluster, deadline).describe_source(task, spec));
   const auto own = TRY(admin::MirrorSite(cluster, deadline).list_topics(task));
   auto roles = admin::topics_by_id(
       admin::mirrored_topics(TRY(admin::MirrorSite(cluster, deadline).list(task))));

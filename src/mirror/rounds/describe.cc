@@ -123,6 +123,15 @@ std::vector<MirrorDifference> Round::compare() const {
     for (const TopicId& id : requested_)
       if (const TopicRecord* topic = image().find_topic(id))
         only->insert(topic->mirror.source_topic);
+    // Promotions that run at the same time may end the mirror together.
+    Names following;
+    bool are_all_promoting = true;
+    for (const MirrorTopic& topic : own_topics(true)) {
+      following.insert(topic.mirror.source_topic);
+      are_all_promoting &= topic.mirror.is_promoting || requested_.contains(topic.id);
+    }
+    for (const auto& [name, listed] : listing_.topics)
+      if (are_all_promoting && !following.contains(name)) only->insert(name);
   }
   // A regular round keeps only what refuses, and the position of an unused group never does.
   std::optional<Names> used;
@@ -143,9 +152,28 @@ std::vector<MirrorDifference> Round::compare() const {
     const MirrorDifference earlier{MirrorDifference::Effect::kRefuses, "stranded:" + topic, text};
     const auto now = std::ranges::find(found, earlier.name, &MirrorDifference::name);
     if (now != found.end() && now->effect != earlier.effect) *now = earlier;
-    if (!has_read_ && is_whole_) found.push_back(earlier);
+    if ((!has_read_ || hidden_.contains(topic)) && is_whole_) found.push_back(earlier);
   }
   return found;
+}
+
+// A listing omits a topic that the login may no longer describe, just as one that is deleted.
+Result<> Round::find_hidden_findings(Task& task) {
+  std::map<std::string, std::string> unlisted;  // The findings, by the names at the source.
+  for (const auto& [subject, text] : progress_.stranded_in(image(), mirror_.spec.name)) {
+    const TopicRecord* own = image().find_topic(std::string_view(subject));
+    const bool is_copy = own != nullptr && own->mirror.mirror == mirror_.spec.name;
+    if (const std::string& name = is_copy ? own->mirror.source_topic : subject;
+        !listing_.topics.contains(name))
+      unlisted[name] = subject;
+  }
+  if (unlisted.empty()) return {};
+  TRY(reader_.cluster().refresh(task, keys_of(unlisted), reader_.deadline()));
+  for (const auto& [name, subject] : unlisted)
+    if (const client::TopicView* seen = reader_.cluster().find_topic(name);
+        seen != nullptr && client::is_denial(seen->error))
+      hidden_.insert(subject);
+  return {};
 }
 
 const ConfigMap& Progress::stranded_in(const ClusterImage& image, const std::string& name) const {

@@ -6,6 +6,7 @@
 
 #include "base/internal_topics.h"
 #include "base/text/strings.h"
+#include "controller/mirror/filters.h"
 #include "security/identity.h"
 
 namespace taffrail::mirror {
@@ -71,6 +72,10 @@ class SiteComparison {
   }
   bool concerns(const std::string& topic) const { return !only_ || only_->contains(topic); }
   bool is_own(const Topic& topic) const { return topic.role.mirror == mirror_.spec.name; }
+  bool follows_us(const Topic& theirs) const {
+    return theirs.role.role == MirrorRole::kFollowing &&
+           theirs.role.source_cluster == here_.cluster;
+  }
   static const Topic* find(const SiteDescription& site, const std::string& name) {
     const auto found = site.topics.find(name);
     return found == site.topics.end() ? nullptr : &found->second;
@@ -84,8 +89,10 @@ class SiteComparison {
         compare_copy(name, *theirs, ours);
       else
         add(kWaits, "",
-            "The source has deleted topic {0}, or the login may not describe it. Delete the copy, "
-            "or keep it with `taffrail mirror promote {1} --topics {0} --force --yes`.",
+            "The source does not list topic {0}. If it exists, grant the login Describe and Read. "
+            "If it "
+            "was deleted, delete the copy, or keep it with `taffrail mirror promote {1} --topics "
+            "{0} --force --yes`.",
             local(name), mirror_.spec.name);
     }
     for (const auto& [name, theirs] : source_.topics) {
@@ -110,8 +117,7 @@ class SiteComparison {
             name);
     } else if (mirror_.is_finished) {
       // A forgotten program may create a topic. A later mirror may have copied one of ours.
-      if (theirs.role.role != MirrorRole::kWritable ||
-          theirs.role.source_cluster == here_.cluster ||
+      if (theirs.role.role == MirrorRole::kSealed || theirs.role.source_cluster == here_.cluster ||
           (ours != nullptr && ours->role.source_id == theirs.id))
         return;
       add(theirs.unknown ? kWarns : kRefuses, "stranded:" + name, "Topic {} {} at the old source.",
@@ -134,10 +140,15 @@ class SiteComparison {
 
   void compare_promoted(const std::string& name, const Topic& theirs, const Topic& ours) {
     const bool has_followed = theirs.role.source_id == ours.id;
+    if (follows_us(theirs)) return;
+    if (ours.role.role == MirrorRole::kSealed && !mirror_.is_finished &&
+        theirs.role.role != MirrorRole::kFollowing)
+      return add(kRefuses, records_of(name),
+                 "Topic {} is sealed here, and does not follow the source. Save its records and "
+                 "delete it, as `taffrail mirror add --rejoin` describes.",
+                 local(name));
     // A planned promotion leads back to a source that has followed this topic since.
-    if (theirs.role.role == MirrorRole::kFollowing ||
-        (has_followed && ours.role.role == MirrorRole::kSealed))
-      return;
+    if (has_followed && ours.role.role == MirrorRole::kSealed) return;
     bool is_known = !theirs.unknown;
     for (size_t i = 0; i < theirs.partitions.size(); ++i) {
       const Offset fork = i < ours.partitions.size() ? ours.partitions[i].fork : Offset(0);
@@ -300,13 +311,15 @@ class SiteComparison {
     const Offset replaced = is_local && ours->replaced ? Offset(*ours->replaced) : theirs;
     if (is_local && ours->offset > theirs && replaced != kNoOffset &&
         within_log(replaced) == within_log(theirs))
-      return;
+      return offer(kWarns, both + ". That is right if it has moved here, but not after a trial.");
     if (is_local || (group.has_members && group.refusal.empty()))
-      return offer(kRefuses,
-                   fmt::format("{}. It has been used in both clusters, and keeps its offsets here. "
-                               "If the source's are right, stop it here, and run `taffrail {} rm` "
-                               "against this cluster. Otherwise delete it at the source.",
-                               both, group.is_queue ? "queue" : "group"));
+      return offer(
+          kRefuses,
+          fmt::format(
+              "{}. It has been used in both clusters, and keeps its offsets here. "
+              "If the source's are right, stop it here, and run `taffrail {} rm NAME --yes` "
+              "against this cluster. Otherwise delete it at the source.",
+              both, group.is_queue ? "queue" : "group"));
     if (group.refusal.empty()) return offer(kWaits, both + ".");
     offer(kRefuses, fmt::format("{}. {}", both, group.refusal));
   }
@@ -334,6 +347,7 @@ class SiteComparison {
       add(effect, "rights", "Only the source has these rules: {}.{}", text_of_rules(rules), advice);
     compare_users(theirs.has_keys ? effect : kWarns, theirs.has_keys ? advice : "");
     compare_effects(theirs.rules, here);
+    find_unlisted_topics(theirs.rules);
   }
 
   void compare_users(Effect effect, const std::string& advice) {
@@ -355,7 +369,7 @@ class SiteComparison {
     for (const auto& [name, keys] : there)
       if (!here.contains(name))
         only_there.push_back(name);
-      else if (theirs.has_keys && mirror_.spec.copies_access && here.at(name) != keys)
+      else if (theirs.has_keys && here.at(name) != keys)
         changed.push_back(name);
     std::map<std::string, WallTime> logouts;
     for (const LogOutCommand& one : here_.access.logouts) logouts[one.principal] = one.now;
@@ -367,8 +381,26 @@ class SiteComparison {
     };
     report("Only this cluster has these users", only_here);
     report("Only the source has these users", only_there);
-    report("These users have other passwords at the source", changed);
+    report("These users may have other passwords at the source", changed);
     report("Only the source has logged these users out", logged_out);
+  }
+
+  /// A source hides the topics that the login may not describe, but their rules may show them.
+  void find_unlisted_topics(const std::vector<security::Rule>& rules) {
+    std::set<std::string> unlisted;
+    for (const security::Rule& rule : rules)
+      if (rule.type == security::ResourceType::kTopic && rule.name != "*" && !only_ &&
+          rule.pattern == security::PatternType::kLiteral && unlisted.size() <= 100 &&
+          !source_.topics.contains(rule.name))
+        unlisted.insert(rule.name);
+    std::vector<std::string> selected;
+    for (const std::string& name : unlisted)
+      if (passes_filters(mirror_.spec, name)) selected.push_back(name);
+    if (!selected.empty())
+      add(kWarns, "records",
+          "The source has rules for topics that it does not list: {}. If they exist, the login may "
+          "not describe them, and they are not copied.",
+          joined_up_to(10, selected));
   }
 
   /// Equal rules may still decide differently.
@@ -392,7 +424,7 @@ class SiteComparison {
     const bool is_open_here = here_.may_allow_without_rules;
     add(kWarns, "rights:effect",
         "Only {} sets allow.everyone.if.no.acl.found, so users may {} each topic and group that no "
-        "rule covers{}{}.",
+        "rule covers{}{}. The setting here is security.allow_without_rules.",
         is_open_here ? "this cluster" : "the source", is_open_here ? "gain" : "lose",
         open.empty() ? "" : ", such as ", joined(open, ", "));
   }

@@ -242,6 +242,7 @@ Result<> Round::read(Task& task) {
   const auto is_gone = [&](const auto& one) { return !image().find_topic(one.first); };
   std::erase_if(progress_.final_rounds, is_gone);
   std::erase_if(progress_.lowered, is_gone);
+  TRY(find_hidden_findings(task));
   std::erase_if(progress_.first_copies, [&](const auto& one) {
     return find_following(one.first.first, one.first.second) == nullptr;
   });

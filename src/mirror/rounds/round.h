@@ -152,6 +152,7 @@ class Round {
   /// With `only`, they describe the positions of just those groups.
   SiteDescription describe_source(const std::optional<Names>& only) const;
   SiteDescription describe_here(const std::optional<Names>& only) const;
+  Result<> find_hidden_findings(Task& task);
   std::vector<MirrorDifference> compare() const;
   /// Turns the differences that would refuse a promotion into remarks and findings.
   void keep_differences(Task& task);
@@ -183,6 +184,7 @@ class Round {
   std::optional<Error> groups_error_;  ///< Why the source's list of groups may be incomplete.
   bool is_open_at_source_ = false;     ///< These two come from read_settings().
   Names paused_at_source_;
+  Names hidden_;  ///< The stranded topics that the login may not describe.
   std::optional<std::vector<HeldOffset>> held_;
   bool has_held_values_ = true;
   std::map<std::string, Copy> copies_;  ///< By the names at the source.

@@ -55,6 +55,9 @@ class RoundKeeper final : public Rounds {
       if (status.record.is_finished ? remark.kind == MirrorRemark::Kind::kSourceFailed
                                     : !status.record.is_paused)
         status.remarks.push_back(remark);
+    if (status.record.is_finished && !progress.stranded && status.remarks.empty())
+      status.remarks.push_back({MirrorRemark::Kind::kSourceFailed, "", -1,
+                                "The source has not been read since the metadata got its leader."});
     for (const auto& [topic, text] : progress.stranded_in(image(), name))
       status.remarks.push_back({MirrorRemark::Kind::kSourceWritten, topic, -1, text});
   }

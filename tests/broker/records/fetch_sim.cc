@@ -406,8 +406,8 @@ TEST(OffsetForLeaderEpoch, ItsEndIncludesTheRecordsOfAnEarlierFetch) {
   w.run([&](Wire& wire) {
     FetchRequest poll = fetch_request("t", 0, 0);
     poll.max_wait_ms = 5000;
-    wire.send_frame(wire.frame_of(poll, 12));
-    wire.send_frame(wire.frame_of(question, 4));
+    wire.send(wire.frame_of(poll, 12));
+    wire.send(wire.frame_of(question, 4));
     ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 1_s));
     w.connect(wire).produce("t", batch_of({"a"}));
     ASSERT_TRUE(wire.receive());

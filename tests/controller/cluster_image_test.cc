@@ -118,11 +118,11 @@ TEST(MetadataRecords, BytesAreTheDocumentedOnes) {
 
 TEST(MetadataRecords, ANewerFormatIsNotCalledDamage) {
   std::string bytes(as_text(encode_records({DeleteTopic{{1, 2}}})));
-  bytes[0] = 8;
+  bytes[0] = 9;
   const auto decoded = decode_records(as_bytes(bytes));
   ASSERT_FALSE(decoded.has_value());
   EXPECT_EQ(decoded.error().code, Errc::kUnsupported);
-  EXPECT_THAT(decoded.error().message, HasSubstr("format 8"));
+  EXPECT_THAT(decoded.error().message, HasSubstr("format 9"));
   EXPECT_EQ(decode_records({}).error().code, Errc::kCorrupt);
   EXPECT_EQ(ClusterImage::decode({}).error().code, Errc::kCorrupt);
 }

@@ -106,6 +106,37 @@ TEST_F(MirrorsOfOneOperator, TheOldSourceKeepsItsRulesUntilTheLastPromotion) {
   });
 }
 
+TEST_F(MirrorsOfOneOperator, ATakeoverAfterAPartialReversalStillGuardsTheRules) {
+  act([](Desk& d) {
+    d.spec.copies_access = true;
+    d.reserve(d.east, ResourceType::kTopic, "payroll");
+    d.create(d.east, "first");
+    d.begin();
+    EXPECT_THAT(d.promote({.which = {"east", "first"}, .source = &d.east, .reverse = "west"}),
+                testing::StartsWith("ok"));
+    d.create(d.east, "still-primary");
+    EXPECT_THAT(d.force(), testing::StartsWith("ok"));
+    EXPECT_EQ(verdict_of(rejoin_mirror(d.task, d.east, {"west", "west"}, d.soon())), "ok");
+    revoke_all(d, d.west, "payroll");
+    EXPECT_THAT(verdict_of(promote_mirror(d.task, d.east, {.which = {"west"}}, d.soon())),
+                HasSubstr("--accept rights"));
+  });
+}
+
+TEST_F(MirrorLeftovers, AGroupThatStaysWithAPromotedTopicRefusesTheNextPromotion) {
+  act([](Desk& d) {
+    d.create(d.east, "rest");
+    d.begin();
+    d.commit(d.east, 0);
+    EXPECT_EQ(d.promote({.which = {"east", "t"}}), "ok");
+    d.commit(d.east, 1);
+    EXPECT_THAT(d.health(), HasSubstr("!Group g has gone on to offset 1"));
+    EXPECT_THAT(d.promote({.which = {"east"}}), HasSubstr("--accept offsets:g"));
+    d.commit(d.west, 1);
+    EXPECT_EQ(d.promote({.which = {"east"}}), "ok");
+  });
+}
+
 TEST_F(MirrorLeftovers, AFailbackRefusesATopicThatStayedSealed) {
   act([](Desk& d) {
     d.begin();

@@ -534,8 +534,7 @@ class Promoter {
     const bool is_in_use =
         std::ranges::any_of(mirrored_topics(there, spec.name), &MirroredTopic::follows);
     for (const MirrorStatus& other : there.mirrors)
-      if (is_in_use && other.record.spec.name == spec.name) in_use_ = other.record;
-    if (in_use_) spec = in_use_->spec;
+      if (is_in_use && other.record.spec.name == spec.name) spec = other.record.spec;
     if (status().record.spec.has_own_retention && !spec.has_own_retention)
       return fail(Errc::kRefused,
                   fmt::format("the source's mirror {} lacks --retention own, so it would delete "
@@ -599,24 +598,22 @@ class Promoter {
     return {};
   }
 
-  /// The old source is the primary of some topics until the last promotion, and until then its
-  /// users and rules must not be replaced.
+  /// Until the last promotion the old source is the primary of some topics, so its mirror begins
+  /// with the copying of users and rules suspended. A comparison refuses whatever that misses.
   Result<> add_reversed(Task& task, const TopicId& sealed) {
-    const MirrorRecord own = TRY(here_.list(task, name_)).mirrors.front().record;
+    const bool is_last = TRY(here_.list(task, name_)).mirrors.front().record.is_finished;
     MirrorChange addition{.kind = MirrorChangeKind::kAdd, .mirror = reversed_};
     addition.topics.push_back({.id = sealed});
-    const bool wants_access = own.spec.copies_access && own.is_finished;
-    if (!in_use_) addition.mirror.spec.copies_access = wants_access;
-    TRY(source_->change(task, addition));
-    if (!in_use_ || !wants_access || in_use_->spec.copies_access) return {};
-    addition.is_forced = addition.mirror.spec.copies_access = true;
-    addition.mirror.serial =
-        TRY(source_->list(task, options_.reverse)).mirrors.front().record.serial;
-    if (const auto added = source_->change(task, std::move(addition)); !added)
-      warn(
-          fmt::format("the old source copies no users and rules, until you add its mirror {} again "
-                      "with --access: {}",
-                      options_.reverse, added.error().text()));
+    addition.mirror.was_promoted = !is_last;
+    const MirrorReply there = TRY(source_->change(task, addition));
+    if (!reversed_.spec.copies_access || there.mirrors.empty()) return {};
+    const MirrorRecord& stored = there.mirrors.front().record;
+    if (!is_last && !stored.was_promoted)
+      warn("the old source copies this cluster's users and rules from now on; change them here");
+    if (!is_last || !stored.was_promoted) return {};
+    addition.is_forced = true;
+    addition.mirror.serial = stored.serial;
+    TRY(source_->change(task, std::move(addition)));
     return {};
   }
 
@@ -641,8 +638,7 @@ class Promoter {
                         copy.name, options_.reverse));
     }
     TRY(check_pauses(task, turning, promoted));
-    if (!turning.empty() && !is_whole())
-      warn("the old source now reserves the names that its mirror selects; create topics here");
+
     if (!turning.empty()) {
       TRY(add_reversed(task, turning.front().id));
       TRY(source_->follow(task, options_.reverse, turning));
@@ -667,7 +663,6 @@ class Promoter {
   std::vector<MirrorRemark> remarks_;          ///< Those of the newest round.
   std::vector<MirrorDifference> differences_;  ///< Likewise.
   MirrorRecord reversed_;
-  std::optional<MirrorRecord> in_use_;  ///< The reversed mirror, if topics follow it already.
   Standstill standstill_{options_.standstill, options_.source != nullptr, options_.accepted};
   bool can_compare_ = true;
   bool has_compared_ = false;

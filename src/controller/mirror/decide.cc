@@ -161,6 +161,8 @@ MirrorDecision::Verdict MirrorDecision::add() {
                                "rules are to replace this cluster's again.",
                                spec.name)};
   mirror_ = {spec, change_.mirror.source, mirror_.serial};
+  // The reversal of only some topics begins as a mirror does that has had a promotion.
+  mirror_.was_promoted = has_sealed && change_.mirror.was_promoted;
   if (is_new_source) skip_producer_ids(image_, context_, floors_);
   return std::nullopt;
 }

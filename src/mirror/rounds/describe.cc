@@ -133,13 +133,15 @@ std::vector<MirrorDifference> Round::compare() const {
     for (const auto& [name, listed] : listing_.topics)
       if (are_all_promoting && !following.contains(name)) only->insert(name);
   }
-  // A regular round keeps only what refuses, and the position of an unused group never does.
+  // A regular round keeps only what refuses, and an unused group of a following topic never does.
   std::optional<Names> used;
   if (!is_final_ && !only_compares_) {
     used.emplace();
     for (const MirrorRemark& refusal : progress_.refusals) used->insert(refusal.subject);
     for (size_t i = 0; held_ && i < held_->size(); ++i)
-      if ((*held_)[i].round == 0) used->insert((*held_)[i].group);
+      if (const HeldOffset& held = (*held_)[i];
+          held.round == 0 || find_following(held.key.topic, held.since) == nullptr)
+        used->insert(held.group);
   }
   std::vector<MirrorDifference> found;
   if (has_read_)

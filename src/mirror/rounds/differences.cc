@@ -149,6 +149,7 @@ class SiteComparison {
                  local(name));
     // A planned promotion leads back to a source that has followed this topic since.
     if (has_followed && ours.role.role == MirrorRole::kSealed) return;
+    promoted_.emplace(name, &ours);
     bool is_known = !theirs.unknown;
     for (size_t i = 0; i < theirs.partitions.size(); ++i) {
       const Offset fork = i < ours.partitions.size() ? ours.partitions[i].fork : Offset(0);
@@ -225,7 +226,7 @@ class SiteComparison {
   }
 
   void compare_groups() {
-    if (following_.empty()) return;
+    if (following_.empty() && promoted_.empty()) return;
     for (const SiteDescription* site : {&source_, &here_})
       if (const auto& unknown = site->unknown_groups)
         return add(effect_of(*unknown), "offsets", "The groups {} cannot be read: {}.",
@@ -261,6 +262,10 @@ class SiteComparison {
              !theirs.unknown.contains(topic);
     };
     for (const auto& [at, position] : theirs.positions) {
+      if (promoted_.contains(at.topic) && has_stayed_behind(at, position.offset, ours))
+        offer(kRefuses, fmt::format("has gone on to offset {} of {} at the source since that topic "
+                                    "was promoted. Set its offset here, or it repeats records.",
+                                    position.offset.value, at.text()));
       if (!is_known(at.topic)) continue;
       const auto& partitions = following_.at(at.topic)->partitions;
       if (at.partition < 0 || at.partition >= std::ssize(partitions)) continue;
@@ -282,6 +287,15 @@ class SiteComparison {
                                   "skips records."));
     }
     if (worst) found_.push_back(*std::move(worst));
+  }
+
+  bool has_stayed_behind(const client::TopicPartition& at, Offset theirs, const Group& ours) const {
+    const auto held = ours.positions.find(at);
+    const auto& partitions = promoted_.at(at.topic)->partitions;
+    return held != ours.positions.end() && held->second.origin == kCopied &&
+           held->second.offset != kNoOffset && at.partition < std::ssize(partitions) &&
+           held->second.offset <
+               std::min(theirs, partitions[static_cast<size_t>(at.partition)].fork);
   }
 
   static bool is_in_use(const Group& ours) {
@@ -451,6 +465,7 @@ class SiteComparison {
   const SiteDescription& here_;
   const std::optional<std::set<std::string>>& only_;
   std::map<std::string, const Topic*> following_;  ///< The source's topics that are being copied.
+  std::map<std::string, const Topic*> promoted_;   ///< This cluster's topics that were.
   std::vector<MirrorDifference> found_;
 };
 

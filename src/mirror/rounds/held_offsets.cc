@@ -21,8 +21,7 @@ MirrorReply held_offsets(BrokerContext& shard, const std::string& mirror_name) {
   const auto add = [&](const std::string& name, bool is_queue, PartitionKey key, Offset offset,
                        group::MirrorMark mark) {
     const TopicRecord* topic = image.find_topic(key.topic);
-    if (topic != nullptr && topic->mirror.mirror == mirror_name &&
-        topic->mirror.role == MirrorRole::kFollowing)
+    if (topic != nullptr && topic->mirror.mirror == mirror_name)
       reply.held.push_back({{name, is_queue, key, mark.since, offset}, mark.round, mark.replaced});
   };
   const TopicRecord* home = image.find_topic(kOffsetsTopic);
@@ -48,7 +47,7 @@ MirrorReply held_offsets(BrokerContext& shard, const std::string& mirror_name) {
 
 bool is_used_here(const ClusterImage& image, const HeldOffset& held) {
   const TopicRecord* topic = image.find_topic(held.key.topic);
-  return topic != nullptr && held.since == topic->mirror.since && held.round == 0;
+  return topic != nullptr && topic->mirror.follows_since(held.since) && held.round == 0;
 }
 
 // Only the partitions know where a queue starts.

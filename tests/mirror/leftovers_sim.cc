@@ -137,6 +137,22 @@ TEST_F(MirrorLeftovers, AGroupThatStaysWithAPromotedTopicRefusesTheNextPromotion
   });
 }
 
+TEST_F(MirrorLeftovers, ARejoinDoesNotGuessAmongSeveralMirrors) {
+  act([](Desk& d) {
+    d.create(d.east, "u");
+    d.spec.topics = "t";
+    d.begin();
+    d.spec = {"second", "east", "u"};
+    EXPECT_EQ(d.add(), "ok");
+    EXPECT_EQ(d.force(), "ok");
+    EXPECT_EQ(d.promote({.which = {"second"}}), "ok");
+    EXPECT_THAT(verdict_of(rejoin_mirror(d.task, d.east, {"west", "west"}, d.soon())),
+                HasSubstr("second has --topics 'u'"));
+    EXPECT_EQ(rejoin_mirror(d.task, d.east, {"west", "west", "u"}, d.soon()).value().spec.groups,
+              "");
+  });
+}
+
 TEST_F(MirrorLeftovers, AFailbackRefusesATopicThatStayedSealed) {
   act([](Desk& d) {
     d.begin();

@@ -276,8 +276,11 @@ void MirrorJudge::check_stop(const PartitionKey& key) {
            std::ranges::any_of(log.items, differs);
   });
   const auto starts_later = [&](const Branch& source) { return source.start > log.end; };
+  // A source that was promoted with an accepted gap may have values that this log has deleted.
+  const bool has_revived = topic.was_compacted && history_.topics[source_of(key).topic].took_gap;
   const bool is_true =
-      (stop == kOtherCluster && has_misdirected) || (stop == kDiverged && holds_lost) ||
+      (stop == kOtherCluster && has_misdirected) ||
+      (stop == kDiverged && (holds_lost || has_revived)) ||
       ((stop == kTopicDeleted || stop == kTopicRecreated) &&
        history_.topics[source_of(key).topic].was_gone) ||
       (stop == kTopicDeleted && history_.topics[source_of(key).topic].has_shrunk) ||

@@ -166,7 +166,10 @@ Result<std::string> Mirroring::copied_state(Site site) {
   if (!spec().has_own_retention) TRY(add({.name = kOrders}, "retention.ms"));
   if (history_.find(at_, kTable) != nullptr) TRY(add({.name = kTable}, "cleanup.policy"));
   if (const Topic* copy = history_.find(standby(), kOrders); copy && desk_.owed.queue) {
-    TRY(add({protocol::ConfigResourceType::kGroup, kIdleQueue}, kQueueConfig));
+    // A queue that a restore has opened in further topics keeps its own configs.
+    const auto held = TRY(client::QueueAdmin(c_.at(standby())).states(c_.task, kIdleQueue, soon()));
+    if (std::ranges::all_of(held, [](const auto& one) { return one.first.topic == kOrders; }))
+      TRY(add({protocol::ConfigResourceType::kGroup, kIdleQueue}, kQueueConfig));
     const auto queues = TRY(client::QueueAdmin(c_.at(site)).states(c_.task, kIdleQueue, soon()));
     const Offset start = std::max(history_.log({copy->id, 0}).start,
                                   history_.log({copy->mirror.source_id, 0}).start);

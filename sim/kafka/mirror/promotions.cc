@@ -250,7 +250,7 @@ Result<> Mirroring::rejoin() {
   std::vector<admin::RejoinedTopic> topics;
   TRY(insist("rejoin", [&]() -> Result<> {
     c_.at(standby()).prefer({});  // A new command knows nothing of lagging brokers.
-    const admin::RejoinOptions options{name_of(at_), name_of(at_)};
+    const admin::RejoinOptions options{name_of(at_), name_of(at_), spec().topics};
     topics = TRY(admin::rejoin_mirror(c_.task, c_.at(standby()), options, c_.in(timeout()))).topics;
     return {};
   }));

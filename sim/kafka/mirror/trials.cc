@@ -430,7 +430,7 @@ Result<> Trial::pause_late() {
     options.reverse = fmt::format("{}-{}", name_of(to_), name_);
     (void)admin::promote_mirror(c_.task, c_.at(to_), options, c_.in(timeout()));
   } else {
-    const admin::RejoinOptions back{name_, name_of(to_)};
+    const admin::RejoinOptions back{name_, name_of(to_), spec_.topics};
     TRY(insist("rejoin",
                [&] { return admin::rejoin_mirror(c_.task, c_.at(at_), back, c_.in(timeout())); }));
   }

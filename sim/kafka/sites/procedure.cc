@@ -127,11 +127,17 @@ Result<> Procedure::create(const std::string& name, Configs configs) {
     configs["delete.retention.ms"] = set.word("mirror.tombstone_ms");
   const client::NewTopic topic{name, name == kOrders ? sites_.scenario.partitions : 1,
                                name == kSingle ? int16_t{1} : sites_.replicas(at_), configs};
-  return insist("create a topic", [&]() -> Result<> {
-    if (history_.find(at_, name) == nullptr)
-      TRY(client::Admin(c_.at(at_)).create_topic(c_.task, topic, soon()));
-    return require(history_.find(at_, name) != nullptr);
-  });
+  bool is_reserved = false;
+  TRY(insist("create a topic", [&]() -> Result<> {
+    if (history_.find(at_, name) != nullptr) return {};
+    const auto created = client::Admin(c_.at(at_)).create_topic(c_.task, topic, soon());
+    // The other operator has made this site the standby, whose mirror owns the name.
+    is_reserved = !created && desk_.primary != at_ &&
+                  client::kafka_code(created.error()) == protocol::ErrorCode::kPolicyViolation;
+    if (!created && !is_reserved) return std::unexpected(created.error());
+    return require(is_reserved || history_.find(at_, name) != nullptr);
+  }));
+  return is_reserved ? fail(Errc::kCancelled, "the site has become the standby") : Result<>();
 }
 
 // The request names the id, so that a delayed attempt cannot delete the topic's successor.

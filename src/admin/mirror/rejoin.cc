@@ -6,6 +6,7 @@
 #include <set>
 
 #include "admin/mirror/site.h"
+#include "base/text/strings.h"
 #include "controller/image/rewinds.h"
 
 namespace taffrail::admin {
@@ -116,22 +117,38 @@ class Rejoiner {
   }
 
  private:
+  /// The source's mirror that took over from this cluster. Null if it has none.
+  Result<const MirrorRecord*> find_taker(const MirrorReply& theirs,
+                                         const SourceIdentity& own) const {
+    std::vector<const MirrorRecord*> found;
+    for (const MirrorStatus& status : theirs.mirrors)
+      if (const MirrorRecord& one = status.record;
+          one.source.cluster == own.cluster && one.was_promoted && one.spec.prefix.empty())
+        found.push_back(&one);
+    if (found.size() > 1 && options_.topics)
+      std::erase_if(found,
+                    [&](const MirrorRecord* one) { return one->spec.topics != *options_.topics; });
+    if (found.size() <= 1) return found.empty() ? nullptr : found.front();
+    const auto describe = [](const MirrorRecord* one) {
+      return fmt::format("{} has --topics '{}'", one->spec.name, one->spec.topics);
+    };
+    return fail(Errc::kRefused,
+                "several mirrors of the source have taken over, so give the --topics of "
+                "one, or remove the others: " +
+                    joined(found, ", ", describe));
+  }
+
   /// The options belong to the pair of sites. They are those of a rejoin that is being repeated,
   /// or else of the mirror that took over, or else of the last mirror of this name here.
   Result<> inherit_options(Task& task, const MirrorReply& own) {
     spec_ = {.name = options_.name, .source = options_.source, .topics = ".*", .groups = ".*"};
     const MirrorReply theirs = TRY(here_.describe_source(task, spec_));
     const MirrorRecord* model = nullptr;
-    for (const MirrorStatus& status : theirs.mirrors)
-      if (const MirrorRecord& one = status.record; one.source.cluster == own.identity.cluster &&
-                                                   one.was_promoted && one.spec.prefix.empty() &&
-                                                   (model == nullptr || one.serial > model->serial))
-        model = &one;
     for (const MirrorStatus& status : own.mirrors)
-      if (status.record.spec.name == spec_.name && status.record.spec.prefix.empty() &&
-          (model == nullptr ||
-           std::ranges::any_of(mirrored_topics(own, spec_.name), &MirroredTopic::follows)))
+      if (status.record.spec.name == spec_.name && status.record.spec.prefix.empty())
         model = &status.record;
+    if (std::ranges::none_of(mirrored_topics(own, spec_.name), &MirroredTopic::follows))
+      if (const MirrorRecord* other = TRY(find_taker(theirs, own.identity))) model = other;
     const MirrorSpec pair = model == nullptr ? spec_ : model->spec;
     spec_.topics = options_.topics.value_or(pair.topics);
     spec_.exclude = options_.exclude.value_or(pair.exclude);

@@ -506,13 +506,15 @@ MirrorReply Round::run_final(Task& task, const MirrorRequest& request) {
        runtime_.now() < until && runtime_.sleep_for(task, 20_ms);
        differences = compare())
     latest_ = survey(task, reply.topics);
-  if (compares) add_source_offsets(reply);
-  if (compares) reply.differences = std::move(differences);
-  // The command of version 0.5 knows only obstacles.
-  if (!compares && reply.remarks.empty())
+  if (compares) {
+    add_source_offsets(reply);
+    reply.differences = std::move(differences);
+  } else if (reply.remarks.empty()) {
+    // The command of version 0.5 knows only obstacles.
     for (const MirrorDifference& one : differences)
       if (one.effect != MirrorDifference::Effect::kWarns)
         reply.remarks.push_back({Kind::kBehind, one.subject(), -1, one.text});
+  }
   for (const MirrorTopic& topic : reply.topics) add_partitions(topic, reply);
   return reply;
 }

@@ -103,8 +103,11 @@ Result<> Programs::read_all(Client& c, const PartitionKey& key, bool committed) 
       if (committed && may_stay_open && item.fate == Item::Fate::kOpen) return at;
     return log.end;
   };
-  // Under a limit on the rate, a large record delays the next read for seconds.
-  const Duration timeout = sites_.settings.on("tier.rate_bytes") ? 20_s : 2_s;
+  // Under a limit on the rate, or over a slow link, a large record delays the next read for
+  // seconds.
+  const bool is_slow = sites_.settings.on("tier.rate_bytes") ||
+                       (sites_.bucket && sites_.store().download_bytes_per_second > 0);
+  const Duration timeout = is_slow ? 20_s : 2_s;
   Instant deadline = c.in(timeout);
   for (Offset next = log.owed_from(); next < end() && &log == &history_.log(key);) {
     const Offset from = std::exchange(next, TRY(read(c, key, next, committed)));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "admin/inquiry.h"
 #include "admin/mirror/site.h"
 #include "base/text/strings.h"
 #include "controller/image/rewinds.h"

@@ -26,7 +26,8 @@ void Eraser::see(Task& task, const s3::Listed& listed) {
   if (start == Offset(0) || start >= key->id.end || rule_.goes_soon(*key)) return;
   // Tails and uncommitted uploads overlap the table's objects, so several may hold the start. But
   // such an object would hold all that lies between the start and its own end.
-  if (listed.size_bytes <= line_.live_bytes) return;
+  // One that ends no later may come from a history that a rewind has abandoned.
+  if (listed.size_bytes <= line_.live_bytes && key->id.end > line_.live_end) return;
   const std::pair name(key->id.random, key->remainder);
   if (!figures_.outlines.contains(name)) {
     if (line_.reads++ >= kReadsOfLineMax) return;

@@ -514,6 +514,13 @@ Result<bool> Fetcher::compare(Task& task) {
       give_back(copy, finding.text);
       continue;
     }
+    // I-F2: the source may have replaced the tail by a history whose last values have yet to come.
+    if (!copy->is_verified && comparison->is_long()) {
+      const Partition* partition = find_ready(*copy);
+      if (partition == nullptr ||
+          partition->mirroring().doubt_tail(*partition->mirroring().ticket()))
+        continue;
+    }
     copy->has_common_tail = true;
     if (comparison->is_long()) copy->may_cross_gaps = true;
     if (comparison->is_long()) copy->checked_end = comparison->end();

@@ -272,6 +272,12 @@ void Mirroring::forget_unmarked() {
   if (!command.producers.empty()) (void)p_.propose(command);
 }
 
+std::optional<Fault> Mirroring::doubt_tail(MirrorTicket given) {
+  if (auto refused = refuse_ticket(given)) return refused;
+  if (!write(with_gap(latest(), Offset(0)), "a tail without proof")) return p_.not_leader();
+  return std::nullopt;
+}
+
 // --- Stops.
 
 std::optional<Fault> Mirroring::stop(MirrorTicket given, MirrorStop why, std::string text) {

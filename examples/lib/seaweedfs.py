@@ -95,5 +95,7 @@ def start(pipeline: Pipeline, name: str) -> Bucket:
         pipeline.cleanup.callback(socket.unlink, True)
     print(f"Starting SeaweedFS at http://127.0.0.1:{bucket.port}.")
     pipeline.start("seaweedfs", *command)
+    # A clean stop takes half a minute, and the data is deleted anyway.
+    pipeline.cleanup.callback(pipeline.running["seaweedfs"].kill)
     pipeline.wait_until("SeaweedFS", lambda: bucket.send("PUT", "") is not None)
     return bucket

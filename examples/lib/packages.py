@@ -70,6 +70,21 @@ def jars(pom: Path, profile: str = "") -> list[Path]:
     return listed()
 
 
+def python_with(requirements: Path) -> Path:
+    """The interpreter of a virtual environment that has these packages from PyPI."""
+    digest = hashlib.sha256(requirements.read_bytes() + sys.version.encode()).hexdigest()[:12]
+    prefix = CACHE / f"{requirements.parent.name}-{digest}"
+    if not (prefix / "complete").exists():
+        fetch("a virtual environment of Python", sys.executable, "-m", "venv", "--clear", prefix)
+        fetch(
+            f"the Python packages of {requirements.parent.name}",
+            *(prefix / "bin" / "pip", "install", "-q", "--disable-pip-version-check"),
+            *("--prefer-binary", "-r", requirements),
+        )
+        (prefix / "complete").touch()
+    return prefix / "bin" / "python"
+
+
 def from_conda_forge(name: str, package: str) -> Path:
     """The program `name` from PATH, or else from conda-forge's `package`, given as NAME=VERSION."""
     if found := shutil.which(name):

@@ -20,7 +20,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import packages
 
@@ -92,6 +92,8 @@ class Pipeline:
         # Every program gets these in its environment, and they fill each ${NAME} of a template.
         self.variables: dict[str, str] = {"DIRECTORY": str(directory)}
         self.running: dict[str, subprocess.Popen[str]] = {}
+        # These programs are started again after kill -9, as a service manager would do.
+        self.restart_after_kill: set[str] = set()
         self.ports: set[int] = set()
 
     # Programs
@@ -163,7 +165,11 @@ class Pipeline:
 
     def check_programs(self) -> None:
         for name, child in self.running.items():
-            if child.poll() is not None:
+            status = child.poll()
+            if status == -signal.SIGKILL and name in self.restart_after_kill:
+                print(f"{name} was killed, and is started again.")
+                self.start(name, *cast(tuple[str | Path, ...], child.args))
+            elif status is not None:
                 log = (self.directory / f"{name}.log").read_text(errors="replace").splitlines()
                 lines = [line for line in log if not line.startswith("\t")]  # No stack frames.
                 raise Failure("\n".join([f"{name} has ended. Its last output was:", *lines[-12:]]))

@@ -1,14 +1,22 @@
 """The pipelines of examples/, each while every broker is killed once."""
 
 import os
+import signal
 import subprocess
 import sys
+import threading
 import time
+from pathlib import Path
 
 from harness.cluster import Cluster, temporary_cluster
 from harness.install import EXAMPLES_FOLDER, HERE
+from harness.programs import TIMEOUT
 
-NAMES = FLINK, DEBEZIUM = "Flink SQL", "Kafka Connect with Debezium"
+NAMES = FLINK, DEBEZIUM, ICEBERG = (
+    "Flink SQL",
+    "Kafka Connect with Debezium",
+    "Kafka Connect with Iceberg's sink",
+)
 MANUAL = "manual"
 # Each example, with its application and its test as tests/conformance/clients.md names them.
 CELLS = {
@@ -16,6 +24,7 @@ CELLS = {
     "postgres-to-postgres": (DEBEZIUM, "PostgreSQL to PostgreSQL"),
     "topic-to-s3": (FLINK, "a topic to an S3 store"),
     "topic-to-opensearch": (FLINK, "a compacted topic to OpenSearch"),
+    "topic-to-iceberg": (ICEBERG, "a topic with aborted transactions; the worker is killed twice"),
     MANUAL: (FLINK, "the statements of the manual"),
 }
 FEEDING = "The first results have arrived."
@@ -27,6 +36,38 @@ def kill_each_broker(cluster: Cluster) -> None:
         time.sleep(2)
         cluster.crash([node], 2)
         print(f"  (broker {node} was killed, and is back)", flush=True)
+
+
+def kill_iceberg_worker(cluster: Cluster, example_pid: int) -> None:
+    """Kills the worker twice in the middle of a commit. The example starts it again.
+
+    A task reports its files to the control topic, in one transaction with its offsets. The first
+    kill follows such a transaction, when the table may still lack the files. The second follows
+    the report itself, when the transaction may still be open.
+    """
+    for flags in (["--read-committed"], []):
+        watch = ["consume", "example-iceberg-control", "--from", "end", "-f", r"%v{hex}\n", *flags]
+        with subprocess.Popen([*cluster.as_admin, *watch], stdout=subprocess.PIPE) as control:
+            assert control.stdout
+            deadline = threading.Timer(TIMEOUT, control.kill)
+            deadline.start()
+            try:
+                reports = (line for line in control.stdout if b".parquet".hex() in line.decode())
+                if not next(reports, None):
+                    raise RuntimeError(f"the sink reported no file within {TIMEOUT} s")
+                os.kill(child_of(example_pid, b"ConnectDistributed"), signal.SIGKILL)
+            finally:
+                deadline.cancel()
+                control.kill()
+        print("  (the worker was killed)", flush=True)
+
+
+def child_of(parent: int, word: bytes) -> int:
+    """The child process whose command line contains `word`."""
+    for pid in Path(f"/proc/{parent}/task/{parent}/children").read_text().split():
+        if word in Path(f"/proc/{pid}/cmdline").read_bytes():
+            return int(pid)
+    raise RuntimeError(f"the example does not run {word.decode()}")
 
 
 def run_example(name: str, cluster: Cluster) -> None:
@@ -46,6 +87,8 @@ def run_example(name: str, cluster: Cluster) -> None:
                 print(f"  {line}".rstrip(), flush=True)
                 if line.startswith(FEEDING):
                     kill_each_broker(cluster)
+                    if name == "topic-to-iceberg":
+                        kill_iceberg_worker(cluster, example.pid)
                     killed = True
                     example.stdin.close()
         except BaseException:

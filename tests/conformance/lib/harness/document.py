@@ -52,8 +52,8 @@ The later rows test what Taffrail's queues add. librdkafka calls its share consu
 """
 
 PIPELINES = """
-The last two rows are the [example pipelines](../../examples/README.md), whose `pom.xml` files
-name their versions. Each of the four runs while every broker is killed once.
+The last three rows are the [example pipelines](../../examples/README.md), whose `pom.xml` files
+name their versions. Each of the five runs while every broker is killed once.
 """
 
 SCHEMAS = """

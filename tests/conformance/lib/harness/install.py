@@ -257,7 +257,7 @@ def pipelines(names: Sequence[str] = ()) -> list[str]:
     require("mvn", "Maven 3.10, with a JDK 25")
     if not names or {"topic-to-s3", "topic-to-opensearch"} & set(names):
         java_17()
-    if not names or "postgres-to-postgres" in names:
+    if not names or {"postgres-to-postgres", "topic-to-iceberg"} & set(names):
         debian = "/usr/lib/postgresql/*/bin/initdb"
         packages([(lambda: bool(shutil.which("initdb") or glob.glob(debian)), "postgresql")])
     for script in scripts or sorted(glob.glob(os.path.join(EXAMPLES_FOLDER, "*", "run"))):

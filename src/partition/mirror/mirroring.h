@@ -61,7 +61,8 @@ class Mirroring {
   /// and does what the topic's retention requires. Faults: as append(); kTimedOut.
   std::optional<Fault> skip_to(Task& task, MirrorTicket ticket, Offset to, Instant deadline);
   /// No record shows that the log's end belongs to the source's present history. The copy is
-  /// incomplete until a later round has brought the records that replace its own. Faults: kNotLeader.
+  /// incomplete until a later round has brought the records that replace its own. Faults:
+  /// kNotLeader.
   std::optional<Fault> doubt_tail(MirrorTicket ticket);
   /// With MirrorStop::kNone it ends a stop. Nothing ends or replaces kDiverged.
   std::optional<Fault> stop(MirrorTicket ticket, MirrorStop why, std::string text);

@@ -14,7 +14,7 @@ set(taffrail_hot_sources storage/ consensus/ src/base/ src/posix/ src/partition/
   "src/api/requests/share_(fetch|acknowledge)" src/api/share/ "src/cli/records/(produce|consume|record_)" src/cli/sql/result_
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire
-  "src/query/(datum|expressions|guard|json_|number_functions|record_schema|row|table)" src/client/consumer/fetched
+  "src/query/(comparing_functions|datum|expressions|guard|json_|number_functions|record_schema|row|table)" src/client/consumer/fetched
   "src/gateway/records/(filter|scan_forward|topic_reader)" bench/generator bench/queue_workers)
 set(taffrail_warm_sources "src/api/guards/(groups|offsets|partitions|transactions)"
   "src/protocol/messages_(admin|cluster|groups|share_groups|transactions)")

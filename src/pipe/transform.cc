@@ -4,9 +4,9 @@
 #include <set>
 #include <utility>
 
-#include "query/carrying.h"
 #include "query/connect_json.h"
 #include "query/expressions.h"
+#include "query/json_text.h"
 #include "query/labelled_text.h"
 
 namespace taffrail::pipe {
@@ -75,8 +75,9 @@ struct SqlTransform {
     for (; warning_count < expressions->warnings().size(); ++warning_count)
       warn(task, expressions->warnings()[warning_count]);
     if (!evaluated->undecoded.empty()) return failed_because(evaluated->undecoded);
+    if (!evaluated->fault.empty()) return failed_because(evaluated->fault);
     if (evaluated->matches) return reshape(task, evaluated->cells, record);
-    if (!record.value && record.key && !filters_tombstones)
+    if (!record.value && record.key && !expressions->handles_null_value(0))
       warn(task, "the condition has dropped a tombstone; `or value is null` passes deletions on");
     return Outcome();
   }
@@ -115,7 +116,7 @@ struct SqlTransform {
   }
 
   bool is_deletion(Task& task, const query::Cell& cell, const client::ConsumedRecord& record) {
-    if (!record.value && !replaces_tombstones) {
+    if (!record.value && !expressions->handles_null_value(shape.key.empty() ? 1 : 2)) {
       if (cell.kind != query::Cell::kNull)
         warn(task, "a tombstone stays a tombstone, unless --value tests `value is null`");
       return true;
@@ -154,8 +155,6 @@ struct SqlTransform {
   std::optional<Error> lookup_error = {};
   int unknown_schemas = 0;
   int64_t record_count = 0;
-  const bool filters_tombstones = query::handles_null_value(query::Tokens(shape.where));
-  const bool replaces_tombstones = query::handles_null_value(query::Tokens(shape.value));
   query::ConnectJson connect = {};
   size_t warning_count = 0;  ///< Those of `expressions` that were passed on.
   std::set<std::string, std::less<>> warned = {};

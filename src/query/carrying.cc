@@ -1,165 +1,143 @@
 #include "query/carrying.h"
 
-#include <set>
+#include <algorithm>
+#include <optional>
 
-#include "base/text/strings.h"
+#include "query/row.h"
+#include "query/typing.h"
 
 namespace taffrail::query {
 namespace {
 
 class Carrier {
  public:
-  Carrier(const Tokens& tokens, std::vector<Edit>& edits) : tokens_(tokens), edits_(edits) {}
+  explicit Carrier(Rewriting& sql) : sql_(sql), tree_(sql.tree()) {}
 
   Lineage run(bool has_result) {
-    if (has_result) carry({0, tokens_.size()}, true);
-    // The operator ->> reads labels itself, which spares converting the rest of the record.
-    for (size_t i = 0; i < tokens_.size(); ++i) {
-      if (tokens_[i].is("(") && tokens_[i + 1].is_any({"select", "with"})) i = tokens_.partner(i);
-      if (column_at(i) && !tokens_[i - 1].is_any({"||", "->", "->>"}) &&
-          tokens_[path_end(i) - 2].is("->>"))
-        columns_.insert(i);
-    }
-    for (const size_t i : columns_)
-      edits_.push_back({tokens_[i].at, tokens_[i].end(), quoted_name("^" + *column_at(i))});
+    if (has_result) carry(tree_.root(), true);
+    label_extracted(tree_.root());
     return lineage_;
   }
 
  private:
-  std::optional<std::string> column_at(size_t i) const {
-    const std::string name = tokens_[i].is_name() ? lower_case(tokens_[i].unquoted()) : "";
-    if (name == "key" || name == "value" || name == "key_json" || name == "value_json") return name;
+  static std::optional<Column> labelled_column(const Node& node) {
+    for (const int column :
+         {int{kKeyColumn}, int{kValueColumn}, int{kKeyJsonColumn}, kKeyJsonColumn + 1})
+      if (is_topic_column(node, column)) return static_cast<Column>(column);
     return std::nullopt;
   }
 
-  // The index after the steps that follow token `i`, up to the first ->>.
-  size_t path_end(size_t i) const {
-    for (++i; tokens_[i].is_any({"->", "->>"}); i += 2) {
-      if (tokens_[i + 1].kind != Token::kString && tokens_[i + 1].kind != Token::kNumber) break;
-      if (tokens_[i].is("->>")) return i + 2;
-    }
-    return i;
+  void take_twin(const Node& column) {
+    sql_.respell(column.word, quoted_name("^" + column.attribute->name));
   }
 
-  void enclose(TokenRange range, std::string_view function) {
-    const size_t begin = tokens_[range.begin].at, end = tokens_[range.end - 1].end();
-    edits_.push_back({begin, begin, " " + quoted_name(function) + "("});
-    edits_.push_back({end, end, ")"});
+  bool extracts(const Node& node) const {
+    return node.kind == Node::kField && tree_.word_of(node).is("->>");
   }
 
-  // The index after the time of SQL's own that begins at token `i`; 0 if there is none.
-  size_t instant_end(size_t i) const {
-    if (tokens_[i].is_any({"now", "ago", "millis", "time_bucket"}) && tokens_[i + 1].is("("))
-      return tokens_.partner(i + 1) + 1;
-    if (tokens_[i + 1].is(".")) i += 2;
-    return tokens_[i].is_name() && lower_case(tokens_[i].unquoted()) == "timestamp" ? i + 1 : 0;
+  // What the steps of a field begin at. It is the node itself if that is no field.
+  const Node& document_of(const Node& node) const {
+    if (node.kind != Node::kField) return node;
+    const Node& inner = node.parts[0]->bare();
+    return extracts(inner) ? inner : document_of(inner);
   }
 
-  // Whether such a time reaches the result of `range` in its own unit.
-  bool has_bare_millis(TokenRange range) const {
-    for (size_t i = range.begin; i < range.end; ++i) {
-      const size_t open = tokens_[i].is_name() ? i + 1 : i;
-      const size_t end = tokens_[open].is("(") ? tokens_.partner(open) + 1 : instant_end(i);
-      if (end == 0) continue;
-      const auto changes_unit = [&](size_t sign) {
-        return tokens_[sign].is_any({"*", "/", "||", "<", "<=", ">", ">=", "=", "is", "between"});
-      };
-      const bool is_kept = !changes_unit(i - 1) && !changes_unit(end);
-      if (is_kept && instant_end(i) > 0) return true;
-      const bool passes_on = tokens_[i].text == "\"^factor\"" || tokens_[i].text == "\"^cast\"" ||
-                             tokens_[i].is_any({"(", "cast", "min", "max", "nullif", "round", "abs",
-                                                "coalesce", "ifnull", "iif"});
-      i = is_kept && passes_on ? open : end - 1;
-    }
-    return false;
+  // The operator ->> reads labels itself, which spares converting the rest of the record.
+  void label_extracted(const Node& node) {
+    if (extracts(node) && labelled_column(document_of(node))) take_twin(document_of(node));
+    for (const Node* part : node.parts)
+      if (part->kind != Node::kQuery) label_extracted(*part);
   }
 
-  // The result of `range` is the whole result if `is_whole`, and otherwise a part of its JSON.
-  void carry(TokenRange range, bool is_whole) {
-    const size_t first = range.begin + (tokens_[range.begin + 1].is(".") ? 2 : 0);
-    if (tokens_[first].is("case")) {
-      if (tokens_.case_end(first) + 1 == range.end) carry_cases(range, is_whole);
+  bool is_instant(const Node& node) const {
+    return tree_.is_call(node, {"now", "ago", "millis", "time_bucket"}) ||
+           is_topic_column(node, kTimestampColumn);
+  }
+
+  // Whether a time of SQL's own reaches the result in its own unit.
+  bool has_bare_millis(const Node& node) const {
+    if (is_instant(node)) return true;
+    const auto passes = [this](const Node* part) { return has_bare_millis(*part); };
+    if (node.kind == Node::kWhen) return passes(node.parts[1]);
+    const bool passes_on =
+        !node.is_expression() || node.kind == Node::kParentheses || node.kind == Node::kSign ||
+        node.kind == Node::kCast || node.kind == Node::kCase || node.kind == Node::kSubquery ||
+        (node.kind == Node::kArithmetic && !tree_.word_of(node).is_any({"*", "/"})) ||
+        tree_.is_call(node, {"min", "max", "nullif", "round", "abs", "coalesce", "ifnull", "iif"});
+    return passes_on && std::ranges::any_of(node.parts, passes);
+  }
+
+  // The result of `outer` is the whole result if `is_whole`, and otherwise a part of its JSON.
+  void carry(const Node& outer, bool is_whole) {
+    const Node& node = outer.bare();
+    if (node.kind == Node::kCase) {
+      for (const Node* part : node.parts)
+        if (!part->is_expression()) carry(*part->parts.back(), is_whole);
       return;
     }
-    const size_t open = tokens_[first].is("(") ? first : first + 1;
-    const size_t last = tokens_[open].is("(") ? tokens_.partner(open) : first;
-    if (!is_whole && instant_end(first) == range.end) {
+    if (!is_whole && is_instant(node)) {
       lineage_.adds_labels = true;
-      return enclose(range, "^instant");
+      return sql_.pass_to("^instant", node);
     }
-    const bool is_subquery = tokens_[open + 1].is_any({"select", "with"});
-    if (last + 1 < range.end || is_subquery ||
-        !tokens_[first].is_any({"(", "coalesce", "ifnull", "iif"}))
-      lineage_.has_bare_millis |= has_bare_millis(range);
-    if (path_end(last) != range.end) return;
-    const bool has_path = last + 1 < range.end;
-    const std::optional<std::string> column = column_at(first);
-    const bool extracts = has_path && tokens_[range.end - 2].is("->>");
-    if (extracts) edits_.push_back({tokens_[range.end - 2].at, tokens_[range.end - 2].end(), "->"});
-    if (extracts || (is_whole && !has_path && column && !column->ends_with("_json")))
-      enclose(range, is_whole ? "^whole" : "^part");
-    if (last != first && (tokens_[first].is_any({"nullif", "min", "max"}) || is_subquery))
-      enclose({first, last + 1}, "^uncarried");
+    if (!tree_.is_call(node, {"coalesce", "ifnull", "iif"}))
+      lineage_.has_bare_millis |= has_bare_millis(node);
+    const Node& document = document_of(node);
+    const bool has_path = &document != &node;
+    if (has_path && extracts(document)) return;
+    const std::optional<Column> column = labelled_column(document);
+    if (extracts(node)) sql_.respell(node.word, "->");
+    if (extracts(node) || (is_whole && !has_path && column && column <= kValueColumn))
+      sql_.pass_to(is_whole ? "^whole" : "^part", node);
+    if (document.kind == Node::kSubquery || tree_.is_call(document, {"nullif", "min", "max"}))
+      sql_.pass_to("^uncarried", document);
     if (column) {
-      columns_.insert(first);
-      (column->starts_with("key") ? lineage_.carries_key : lineage_.carries_value) = true;
-      lineage_.is_copy = range.size() == tokens_.size();
+      take_twin(document);
+      const bool is_key = column == kKeyColumn || column == kKeyJsonColumn;
+      (is_key ? lineage_.carries_key : lineage_.carries_value) = true;
+      lineage_.is_copy = &node == &tree_.root().bare();
       lineage_.carries_whole = lineage_.carries_whole || (is_whole && !has_path);
-    } else if (last != first) {
-      carry_arguments(tokens_[first], tokens_.items_in(open), is_whole && !has_path, has_path);
+    } else if (document.kind == Node::kCall) {
+      carry_arguments(document, is_whole && !has_path, has_path);
     }
   }
 
-  void carry_arguments(Token name, const std::vector<TokenRange>& given, bool is_whole,
-                       bool has_path) {
-    if (name.is("json_extract") && given.size() == 2)
-      edits_.push_back(
-          {name.at, name.end(), quoted_name(is_whole ? "^extract_whole" : "^extract_part")});
-    const bool sets = name.is_any({"json_set", "json_insert", "json_replace"});
+  void carry_arguments(const Node& call, bool is_whole, bool has_path) {
+    const std::span<Node* const> given = call.arguments();
+    const auto is = [&](std::initializer_list<std::string_view> names) {
+      return tree_.is_call(call, names);
+    };
+    if (is({"json_extract"}) && given.size() == 2)
+      sql_.respell(call.word, quoted_name(is_whole ? "^extract_whole" : "^extract_part"));
+    const bool sets = is({"json_set", "json_insert", "json_replace"});
     for (size_t i = 0; i < given.size(); ++i) {
-      if (name.is_any({"(", "coalesce", "ifnull"}) || (name.is("iif") && i > 0))
-        carry(given[i], is_whole || has_path);
-      else if (name.is("json_patch") ||
-               (i == 0 && (sets || name.is_any({"json", "json_remove", "json_extract"}))))
-        carry(given[i], true);
-      else if (name.is_any({"json_array", "json_quote"}) ||
-               (i % 2 == 0 ? sets : name.is("json_object")))
-        carry(given[i], false);
+      if (is({"coalesce", "ifnull"}) || (is({"iif"}) && i > 0))
+        carry(*given[i], is_whole || has_path);
+      else if (is({"json_patch"}) ||
+               (i == 0 && (sets || is({"json", "json_remove", "json_extract"}))))
+        carry(*given[i], true);
+      else if (is({"json_array", "json_quote"}) || (i % 2 == 0 ? sets : is({"json_object"})))
+        carry(*given[i], false);
     }
   }
 
-  void carry_cases(TokenRange range, bool is_whole) {
-    for (size_t i = range.begin + 1, begin = i; i < range.end; ++i) {
-      if (tokens_[i].is("case")) {
-        i = tokens_.case_end(i);
-      } else if (tokens_[i].is_any({"when", "then", "else", "end"})) {
-        if (tokens_[begin - 1].is_any({"then", "else"})) carry({begin, i}, is_whole);
-        begin = i + 1;
-      }
-    }
-  }
-
-  const Tokens& tokens_;
-  std::vector<Edit>& edits_;
-  std::set<size_t> columns_;
+  Rewriting& sql_;
+  const Tree& tree_;
   Lineage lineage_;
 };
 
 }  // namespace
 
-Lineage carry_labels(const Tokens& tokens, bool has_result, std::vector<Edit>& edits) {
-  return Carrier(tokens, edits).run(has_result);
-}
+Lineage carry_labels(Rewriting& sql, bool has_result) { return Carrier(sql).run(has_result); }
 
-bool handles_null_value(const Tokens& tokens) {
-  for (size_t i = 0; i < tokens.size(); ++i) {
-    if (!tokens[i].is_any({"value", "raw_value", "value_json"})) continue;
-    const size_t first = tokens[i - 1].is(".") ? i - 2 : i;
-    if (tokens[i + 1].is_any({"is", "isnull", "notnull"}) ||
-        (tokens[i + 1].is(",") && tokens[first - 2].is_any({"coalesce", "ifnull"})))
-      return true;
-  }
-  return false;
+bool tests_for_null_value(const Tree& tree) {
+  return std::ranges::any_of(tree.nodes(), [&](const Node& node) {
+    if (node.parts.empty() || (node.kind != Node::kNullTest && node.kind != Node::kIs &&
+                               !tree.is_call(node, {"coalesce", "ifnull"})))
+      return false;
+    const Node& tested = node.parts[0]->bare();
+    return is_topic_column(tested, kValueColumn) || is_topic_column(tested, kRawKeyColumn + 1) ||
+           is_topic_column(tested, kKeyJsonColumn + 1);
+  });
 }
 
 }  // namespace taffrail::query

@@ -1,4 +1,4 @@
-// Edits that let labels (schema/labels.h) travel from a record to the result of an expression.
+// Changes that let labels (schema/labels.h) travel from a record to the result of an expression.
 //
 // A label must not reach anything that takes JSON as text, such as LIKE. So a column is replaced
 // by its labelled twin only where everything up to the result merely copies JSON. Pure.
@@ -18,10 +18,10 @@ struct Lineage {
   bool has_bare_millis = false;  ///< A part is computed from such a time, without scaling it.
 };
 
-/// Appends the edits for one expression. For a condition, `has_result` is false.
-Lineage carry_labels(const Tokens& tokens, bool has_result, std::vector<Edit>& edits);
+/// Makes the changes for one expression. For a condition, `has_result` is false.
+Lineage carry_labels(Rewriting& sql, bool has_result);
 
 /// Whether the expression itself decides what becomes of a record without a value.
-bool handles_null_value(const Tokens& tokens);
+bool tests_for_null_value(const Tree& tree);
 
 }  // namespace taffrail::query

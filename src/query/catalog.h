@@ -5,6 +5,7 @@
 #pragma once
 
 #include "client/metadata.h"
+#include "query/engine.h"
 #include "query/rewrite.h"
 
 namespace taffrail::query {

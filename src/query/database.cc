@@ -3,12 +3,18 @@
 #include <fmt/core.h>
 #include <sqlite3.h>
 
+#include <array>
+
 #include "query/catalog.h"
+#include "query/comparisons.h"
+#include "query/fields.h"
 #include "query/followed_source.h"
 #include "query/missing_fields.h"
+#include "query/mistakes.h"
 #include "query/result_cells.h"
 #include "query/table.h"
 #include "query/type_checks.h"
+#include "query/typing.h"
 
 namespace taffrail::query {
 namespace {
@@ -45,32 +51,29 @@ std::unexpected<Failure> cannot_follow(std::string_view what, std::optional<size
   return mistake(fmt::format("{} cannot be followed, only a filter on one topic", what), at);
 }
 
-Answer<> check_followable(const Tokens& tokens, const Catalog& catalog) {
+Answer<> check_followable(const Tree& tree, const Catalog& catalog) {
+  const Tokens& tokens = tree.tokens();
   if (catalog.references.empty()) return cannot_follow("a query without a topic", {});
   if (catalog.references.size() > 1)
     return cannot_follow("a query that reads a second table", tokens[catalog.references[1]].at);
   const size_t topic = catalog.references[0];
   if (tokens[topic].depth > 0 || !tokens[topic - 1].is("from"))
     return cannot_follow("a topic in a subquery or a join", tokens[topic].at);
-  for (size_t i = 0; i < tokens.size(); ++i) {
-    const Token token = tokens[i];
-    if (token.depth > 0 && !token.is("over")) continue;
-    if (token.is_any({"group", "having"})) return cannot_follow("an aggregate", token.at);
-    if (token.is("order")) return cannot_follow("ORDER BY", token.at);
-    if (token.is("over") && tokens[i - 1].is(")"))
-      return cannot_follow("a window function", token.at);
-    if (token.is("distinct") && tokens[i - 1].is("select"))
-      return cannot_follow("DISTINCT", token.at);
-    if (token.is_any({"union", "intersect", "except"}))
-      return cannot_follow("a compound query", token.at);
+  for (const Node& node : tree.nodes()) {
+    const Token first = tokens[node.tokens.begin];
+    if (node.kind == Node::kWindow) return cannot_follow("a window function", first.at);
+    if (first.depth > 0) continue;
+    if (node.kind == Node::kGroup || node.kind == Node::kHaving)
+      return cannot_follow("an aggregate", first.at);
+    if (node.kind == Node::kOrder) return cannot_follow("ORDER BY", first.at);
+    if (node.kind == Node::kSelect && node.is_distinct) return cannot_follow("DISTINCT", first.at);
+    if ((node.kind == Node::kSelect || node.kind == Node::kValues) && node.word != kNoToken)
+      return cannot_follow("a compound query", tree.word_of(node).at);
     // SQLite might scan the topic once for each row of the other table, and the first scan never
     // ends. It keeps a function such as json_each() in the inner loop.
-    const bool joins_table =
-        tokens[i + 1].kind == Token::kTable ? !tokens[i + 2].is("(") : tokens[i + 1].is("(");
-    if (token.is_any({"join", ","}) && i > topic && joins_table)
-      return cannot_follow("a join", token.at);
-    if (token.is_any({"right", "full"}) && tokens[i + 1].is_any({"join", "outer"}))
-      return cannot_follow("a join", token.at);
+    if (node.is_table() && node.word != topic &&
+        (node.kind != Node::kTableFunction || node.is_kept))
+      return cannot_follow("a join", first.at);
   }
   return {};
 }
@@ -83,7 +86,6 @@ class Query {
         rows_(rows),
         follows_(follows),
         tokens_(sql),
-        rewriter_(tokens_),
         engine_(cluster.runtime(), limits),
         decoding_(engine_, std::move(schemas)) {
     engine_.missing_fields = &missing_fields_;
@@ -91,7 +93,7 @@ class Query {
   ~Query() { engine_.close(); }
 
   Answer<Progress> run(Task& task) {
-    Answer<> done = check_statement(tokens_);
+    Answer<> done = parse();
     if (done) done = find_topics(task);
     if (done) {
       const Guard::Inside inside(engine_.guard(), &task);
@@ -115,6 +117,14 @@ class Query {
       decoding_.progress.missing_fields = missing_fields_.take_note();
   }
 
+  Answer<> parse() {
+    TRY(check_statement(tokens_));
+    Answer<Answer<Tree>> read = read_tree(tokens_, Tree::kStatement);
+    if (!read) return std::unexpected(read.error());
+    tree_ = *std::move(read);
+    return {};
+  }
+
   Answer<> find_topics(Task& task) {
     Guard& guard = engine_.guard();
     const Instant deadline =
@@ -123,14 +133,15 @@ class Query {
     if (!found)
       return found.error().at ? std::unexpected(found.error()) : stop(found.error().error);
     catalog_ = *std::move(found);
-    if (follows_) TRY(check_followable(tokens_, catalog_));
+    if (follows_ && tree_) TRY(check_followable(*tree_, catalog_));
     for (const Catalog::Entry& entry : catalog_.entries)
       if (const Result<> begun = topics_.emplace_back(cluster_, guard, entry.topic).begin(task);
           !begun)
         return stop(begun.error());
     for (TopicSource& topic : topics_)
       topic.on_hidden = [this](const std::string& text) { engine_.warn(text); };
-    if (follows_) followed_ = std::make_unique<FollowedSource>(topics_[0], decoding_.progress);
+    if (follows_ && tree_)
+      followed_ = std::make_unique<FollowedSource>(topics_[0], decoding_.progress);
     return {};
   }
 
@@ -145,7 +156,7 @@ class Query {
                             list, nullptr, nullptr);
     for (size_t i = 0; i < topics_.size(); ++i)
       TRY(Table::add(decoding_, followed_ ? static_cast<Source&>(*followed_) : topics_[i],
-                     catalog_.entries[i].table, rewriter_.fields(), tables_.emplace_back()));
+                     catalog_.entries[i].table, fields_, tables_.emplace_back()));
     return {};
   }
 
@@ -154,24 +165,36 @@ class Query {
     const Edited written(tokens_.sql(), catalog_.edits);
     const Answer<sqlite3_stmt*> first = engine_.prepare(written.text());
     if (!first) return std::unexpected(explained(first.error(), tokens_, written));
-    cells_.emplace(engine_, *first, tokens_);
+    if (!tree_) return std::unexpected(tree_.error());
+    TRY(assign_types(*tree_));
+    std::vector<Type> types;
+    for (const Attribute* column : tree_->root().columns) types.push_back(column->type);
+    cells_.emplace(engine_, *first, types);
     sqlite3_finalize(*first);
 
-    std::vector<Edit> edits = catalog_.edits;
-    for (Edit& edit : guard_json_tables(tokens_)) edits.push_back(std::move(edit));
-    decoding_.has_text_keys = topics_.size() > 1 && has_unchecked_matches(tokens_);
-    decoding_.sorts_keys = may_sort_keys(tokens_);
-    add_type_checks(engine_, tokens_, edits);
-    const Edited plain(tokens_.sql(), edits);
-    std::vector<Engine::Read> reads;
-    sqlite3_finalize(TRY(engine_.prepare(plain.text(), &reads)));
-    const Edited fast(tokens_.sql(), TRY(rewriter_.rewrite(engine_, edits, reads)));
-    Answer<sqlite3_stmt*> statement = engine_.prepare(fast.text());
-    const bool is_fast = statement.has_value();
-    if (!is_fast) statement = engine_.prepare(plain.text());
-    if (!statement) return std::unexpected(explained(statement.error(), tokens_, plain));
-    TRY(engine_.limit_values_for((is_fast ? fast : plain).text()));
-    return statement;
+    Rewriting unchecked(*tree_, catalog_.edits);
+    delimit_fields(unchecked);
+    Rewriting checked = unchecked;
+    check_types(engine_, checked);
+    decoding_.sorts_keys = check_comparisons(engine_, checked).sorts_keys;
+    decoding_.has_text_keys = topics_.size() > 1 && may_match_keys_unchecked(*tree_);
+    // Each text may exceed a limit of SQLite that the next one keeps.
+    std::unexpected<Failure> refusal = mistake("");
+    for (const Rewriting* base : {&checked, &unchecked}) {
+      for (const std::span<Field> fields : {std::span<Field>(fields_), std::span<Field>()}) {
+        const std::string sql = with_field_columns(*base, fields).text();
+        const Answer<sqlite3_stmt*> statement = engine_.prepare(sql);
+        const Answer<> limited =
+            statement ? engine_.limit_values_for(sql) : std::unexpected(statement.error());
+        if (limited) {
+          if (base == &unchecked) engine_.warn(kUncheckedWarning);
+          return statement;
+        }
+        if (engine_.guard().failure()) return engine_.failure();
+        refusal = std::unexpected(explained({limited.error().error}, tokens_, written));
+      }
+    }
+    return refusal;
   }
 
   // Only an aggregate gives a row although its topic is empty.
@@ -210,7 +233,9 @@ class Query {
   Rows& rows_;
   const bool follows_;
   const Tokens tokens_;
-  FieldRewriter rewriter_;
+  Answer<Tree> tree_ = mistake("the query has not been read");
+  /// Every table has a column for each.
+  std::array<Field, kFieldsMax> fields_;
   MissingFields missing_fields_;
   Engine engine_;
   Decoding decoding_;

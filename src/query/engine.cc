@@ -102,6 +102,7 @@ Answer<> Engine::open() {
   define_time_functions(*this);
   define_sum_functions(*this);
   define_number_functions(*this);
+  define_comparing_functions(*this);
   TRY(connect_table("json_each"));
   return connect_table("json_tree");
 }
@@ -121,12 +122,8 @@ int Engine::authorize(void* self, int action, const char* first, const char* sec
   if (action != SQLITE_READ || first == nullptr || second == nullptr) return SQLITE_DENY;
   const std::string table = lower_case(first);
   if (table.starts_with("sqlite_") || table.starts_with("pragma_")) return SQLITE_DENY;
-  if (engine.reads_ != nullptr) {
-    // A short statement can expand to very many names.
-    if (engine.reads_->size() >= kSqlSizeMax) return SQLITE_DENY;
-    engine.reads_->push_back({first, second});
-  }
-  return SQLITE_OK;
+  // A short statement can expand to very many names.
+  return ++engine.read_count_ > kSqlSizeMax ? SQLITE_DENY : SQLITE_OK;
 }
 
 Failure Engine::failure_of(sqlite3* db) {
@@ -143,12 +140,11 @@ Failure Engine::failure_of(sqlite3* db) {
 
 std::unexpected<Failure> Engine::failure() { return std::unexpected(failure_of(db_)); }
 
-Answer<sqlite3_stmt*> Engine::prepare(const std::string& sql, std::vector<Read>* reads) {
+Answer<sqlite3_stmt*> Engine::prepare(const std::string& sql) {
   sqlite3_stmt* statement = nullptr;
   const char* rest = nullptr;
-  reads_ = reads;
+  read_count_ = 0;
   const int code = sqlite3_prepare_v2(db_, sql.c_str(), -1, &statement, &rest);
-  reads_ = nullptr;
   if (code != SQLITE_OK || guard_.failure()) {
     Failure failed = failure_of(db_);
     if (const int at = sqlite3_error_offset(db_); at >= 0 && !guard_.failure())
@@ -303,15 +299,23 @@ std::optional<std::string> Engine::digits_of_time(const Datum& datum) {
   return digits_of(std::round(datum.real * 1000) / 1000);
 }
 
+std::string Engine::text_of_example(const Datum& example) {
+  return example.type == Datum::kInteger ? std::to_string(example.integer)
+         : example.type == Datum::kReal  ? digits_of(example.real)
+                                         : "'" + printable(shortened(example.bytes, 60)) + "'";
+}
+
 void Engine::warn(std::string_view text, const Datum& example) {
   if (warned_.contains(text)) return;
   std::string& warning = warnings_.emplace_back(*warned_.emplace(text).first);
-  if (example.type == Datum::kNull) return;
-  warning += fmt::format("; the first case is {}",
-                         example.type == Datum::kInteger ? std::to_string(example.integer)
-                         : example.type == Datum::kReal
-                             ? digits_of(example.real)
-                             : "'" + printable(shortened(example.bytes, 60)) + "'");
+  if (example.type != Datum::kNull) warning += "; the first case is " + text_of_example(example);
+}
+
+void Engine::reject(std::string_view text, const Datum& example) {
+  warn(text, example);
+  if (!fault.empty()) return;
+  fault = text;
+  if (example.type != Datum::kNull) fault += "; the value is " + text_of_example(example);
 }
 
 }  // namespace taffrail::query

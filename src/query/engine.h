@@ -27,12 +27,6 @@ class Engine {
  public:
   using Arguments = std::span<sqlite3_value* const>;
   using Function = void (*)(Engine&, sqlite3_context*, Arguments);
-  /// A column that a statement names.
-  struct Read {
-    std::string table;
-    std::string column;
-    bool operator==(const Read&) const = default;
-  };
 
   Engine(Runtime& runtime, const Limits& limits);
   ~Engine() { close(); }
@@ -45,8 +39,8 @@ class Engine {
   Guard& guard() { return guard_; }
   sqlite3* db() { return db_; }
 
-  /// Failure::at is a place in `sql`. The columns are appended to `reads` as SQLite resolves them.
-  Answer<sqlite3_stmt*> prepare(const std::string& sql, std::vector<Read>* reads = nullptr);
+  /// Failure::at is a place in `sql`.
+  Answer<sqlite3_stmt*> prepare(const std::string& sql);
   /// Lets SQLite declare a virtual table, which it takes for a change of its schema.
   Answer<> connect_table(std::string_view name);
   /// Sets the length of the longest value, for a statement that is about to run.
@@ -74,7 +68,15 @@ class Engine {
 
   /// Reports a result that is probably not what was meant. Each `text` is reported once.
   void warn(std::string_view text, const Datum& example = {});
+  /// Like warn(), for a value that an expression cannot use. It also sets `fault`, if that is
+  /// empty.
+  void reject(std::string_view text, const Datum& example = {});
   const std::vector<std::string>& warnings() const { return warnings_; }
+
+  /// What has gone wrong in an expression. The engine never clears it.
+  std::string fault;
+  /// The Sighting bits of each place where SQLite itself compares values (comparisons.h).
+  std::vector<uint8_t> sightings;
 
   /// Called when a JSON function gets a text with kNotJsonSubtype.
   std::function<void()> on_not_json;
@@ -101,6 +103,7 @@ class Engine {
   static int authorize(void* self, int action, const char* first, const char* second, const char*,
                        const char*);
   Failure failure_of(sqlite3* db);
+  std::string text_of_example(const Datum& example);
   Datum run_stock(sqlite3_stmt*& statement, std::string_view expression,
                   std::span<const Datum> arguments);
 
@@ -110,7 +113,7 @@ class Engine {
   std::map<std::string, sqlite3_stmt*> stock_statements_;
   sqlite3_stmt* real_statement_ = nullptr;
   std::deque<Definition> definitions_;
-  std::vector<Read>* reads_ = nullptr;
+  size_t read_count_ = 0;
   std::set<std::string, std::less<>> warned_;
   std::vector<std::string> warnings_;
   bool is_connecting_ = false;

@@ -4,13 +4,16 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <set>
 
-#include "base/text/strings.h"
 #include "query/carrying.h"
+#include "query/comparisons.h"
+#include "query/fields.h"
+#include "query/mistakes.h"
 #include "query/result_cells.h"
-#include "query/rewrite.h"
 #include "query/table.h"
 #include "query/type_checks.h"
+#include "query/typing.h"
 
 namespace taffrail::query {
 namespace {
@@ -63,19 +66,13 @@ Answer<> check_expression(const Tokens& tokens) {
 }
 
 // SQLite may evaluate a subquery, the current time or a random bound only once in a scan.
-bool needs_scan_per_record(const Tokens& tokens) {
-  constexpr std::string_view kFunctions[] = {"now",      "ago",       "date",      "time",
-                                             "datetime", "julianday", "strftime",  "unixepoch",
-                                             "timediff", "random",    "randomblob"};
-  for (size_t i = 0; i < tokens.size(); ++i) {
-    const Token token = tokens[i];
-    if (token.is_any({"select", "values"}) || (token.is("in") && !tokens[i + 1].is("(")))
-      return true;
-    if (!token.is_name()) continue;
-    const std::string name = lower_case(token.unquoted());
-    if (name.starts_with("current_") || std::ranges::count(kFunctions, name) > 0) return true;
-  }
-  return false;
+bool needs_scan_per_record(const Tree& tree) {
+  return std::ranges::any_of(tree.nodes(), [&](const Node& node) {
+    return node.kind == Node::kQuery || node.kind == Node::kInQuery ||
+           (node.kind == Node::kColumn && tree.name_of(node).starts_with("current_")) ||
+           tree.is_call(node, {"now", "ago", "date", "time", "datetime", "julianday", "strftime",
+                               "unixepoch", "timediff", "random", "randomblob"});
+  });
 }
 
 class CompiledExpressions final : public Expressions {
@@ -93,14 +90,15 @@ class CompiledExpressions final : public Expressions {
     TRY(engine_.open());
     TRY(Table::add(decoding_, record_, record_.name(), {}, table_));
     std::string sql = "select ";
-    for (size_t i = 0; i < values.size(); ++i) sql += TRY(checked(values[i], i + 1)) + ",";
+    for (size_t i = 0; i < values.size(); ++i) sql += TRY(in_place(values[i], i + 1)) + ",";
     sql += "1 from record";
     std::string where = "1";
-    if (!condition.empty()) sql += " where " + (where = TRY(checked(condition, 0)));
+    if (!condition.empty()) sql += " where " + (where = TRY(in_place(condition, 0)));
     statement_ = TRY(engine_.prepare(sql));
     TRY(engine_.limit_values_for(sql));
-    cells_.emplace(engine_, statement_, Tokens(""));
-    if (!values.empty() || needs_scan_per_record(Tokens(condition))) return {};
+    cells_.emplace(engine_, statement_, std::span<const Type>());
+    first_sightings_ = engine_.sightings;
+    if (!values.empty() || needs_scan_per_record_) return {};
     // CASE may exceed the limit of an expression's depth, and then statement_ is used.
     scan_ = engine_.prepare("select case when " + where + " then 1 else 0 end from record")
                 .value_or(nullptr);
@@ -112,6 +110,8 @@ class CompiledExpressions final : public Expressions {
 
   Answer<Evaluated> evaluate(Task& task, int32_t partition,
                              const client::ConsumedRecord& record) override {
+    engine_.fault.clear();
+    if (!first_sightings_.empty()) engine_.sightings = first_sightings_;
     if (scan_ != nullptr) return continue_scan(task, {partition, {&record, 1}});
     sqlite3_reset(statement_);
     engine_.guard().restart();
@@ -125,6 +125,7 @@ class CompiledExpressions final : public Expressions {
       evaluated.cells = cells.first(cells.size() - 1);
     }
     evaluated.undecoded = decoding_.undecoded;
+    evaluated.fault = engine_.fault;
     return evaluated;
   }
 
@@ -143,6 +144,10 @@ class CompiledExpressions final : public Expressions {
     return from;
   }
 
+  bool handles_null_value(size_t text_index) const override {
+    return null_handlers_.contains(text_index);
+  }
+
   const std::vector<std::string>& warnings() const override { return engine_.warnings(); }
 
  private:
@@ -157,46 +162,70 @@ class CompiledExpressions final : public Expressions {
     if (!record_.was_opened) {
       sqlite3_reset(statement_);
       TRY(engine_.step(statement_));
-      if (!record_.was_opened) return Evaluated();
+      if (!record_.was_opened) return Evaluated{.fault = engine_.fault};
     }
     record_.chunk = chunk;
     decoding_.undecoded.clear();
     const Answer<bool> stepped = engine_.step(scan_);
     const bool matches = stepped && sqlite3_column_int(scan_, 0) != 0;
-    if (!stepped || guard.memory_used() > compiled_size_ + kOpenScanMemoryMax) sqlite3_reset(scan_);
+    // The fault may lie in a constant, which a scan computes only once.
+    if (!stepped || !engine_.fault.empty() ||
+        guard.memory_used() > compiled_size_ + kOpenScanMemoryMax)
+      sqlite3_reset(scan_);
     if (!stepped) return std::unexpected(stepped.error());
-    return Evaluated{.matches = matches, .undecoded = decoding_.undecoded};
+    return Evaluated{.matches = matches, .undecoded = decoding_.undecoded, .fault = engine_.fault};
   }
 
-  // Returns the text in parentheses. SQLite refuses aggregates and window functions in a WHERE.
-  Answer<std::string> checked(std::string_view text, size_t index) {
-    const auto failed = [index](Failure failure) {
-      failure.text_index = index;
-      return std::unexpected(std::move(failure));
-    };
-    if (text.size() > kSqlSizeMax)
-      return failed(
-          {{Errc::kTooLarge, fmt::format("the expression is longer than {} bytes", kSqlSizeMax)}});
-    const Tokens tokens(text);
-    if (const Answer<> whole = check_expression(tokens); !whole) return failed(whole.error());
-    std::vector<Edit> edits = guard_json_tables(tokens);
-    edits.push_back({text.size(), text.size(), "\n)"});
-    edits.push_back({0, 0, "select 1 from record where ("});
-    const Edited trial(text, edits);
+  Answer<std::string> in_place(std::string_view text, size_t index) {
+    Answer<std::string> sql = rewritten(text, index);
+    if (!sql) sql.error().text_index = index;
+    return sql;
+  }
+
+  // SQLite refuses aggregates and window functions in a WHERE.
+  Answer<> try_as_condition(std::string_view text) {
+    const Edited trial(text,
+                       {{0, 0, "select 1 from record where ("}, {text.size(), text.size(), "\n)"}});
     const Answer<sqlite3_stmt*> statement = engine_.prepare(trial.text());
     if (statement) {
       sqlite3_finalize(*statement);
-      edits = guard_json_tables(tokens);
-      add_type_checks(engine_, tokens, edits, "select 1 from record where ");
-      const Edited typed(text, std::exchange(edits, {}));
-      const Lineage lineage = carry_labels(Tokens(typed.text()), index > 0, edits);
-      engine_.adds_labels |= lineage.adds_labels;
-      if (index > 0) lineages_.push_back(lineage);
-      return "(" + Edited(typed.text(), edits).text() + "\n)";
+      return {};
     }
-    Failure failure = explained(statement.error(), tokens, trial);
+    Failure failure = explained(statement.error(), Tokens(text), trial);
     if (failure.at == text.size()) failure.error.message = "the expression ends too early";
-    return failed(std::move(failure));
+    return std::unexpected(std::move(failure));
+  }
+
+  // Returns the text in parentheses.
+  Answer<std::string> rewritten(std::string_view text, size_t index) {
+    if (text.size() > kSqlSizeMax)
+      return std::unexpected(Failure{
+          {Errc::kTooLarge, fmt::format("the expression is longer than {} bytes", kSqlSizeMax)}});
+    const Tokens tokens(text);
+    TRY(check_expression(tokens));
+    Answer<Answer<Tree>> read = read_tree(tokens, Tree::kExpression);
+    if (!read) return std::unexpected(read.error());
+    TRY(try_as_condition(text));
+    if (!*read) return std::unexpected(read->error());
+    Tree& tree = **read;
+    TRY(assign_types(tree));
+    needs_scan_per_record_ = needs_scan_per_record_ || needs_scan_per_record(tree);
+    if (tests_for_null_value(tree)) null_handlers_.insert(index);
+
+    Rewriting sql(tree, {});
+    delimit_fields(sql);
+    Rewriting checked = sql;
+    check_types(engine_, checked);
+    check_comparisons(engine_, checked);
+    if (index == 0) check_condition(checked, tree.root());
+    if (try_as_condition(checked.text()))
+      sql = std::move(checked);
+    else
+      engine_.warn(kUncheckedWarning);
+    const Lineage lineage = carry_labels(sql, index > 0);
+    engine_.adds_labels |= lineage.adds_labels;
+    if (index > 0) lineages_.push_back(lineage);
+    return "(" + sql.text() + ")";
   }
 
   Engine engine_;
@@ -205,6 +234,9 @@ class CompiledExpressions final : public Expressions {
   std::unique_ptr<Table> table_;
   sqlite3_stmt* statement_ = nullptr;
   std::vector<Lineage> lineages_;
+  std::set<size_t> null_handlers_;
+  std::vector<uint8_t> first_sightings_;  ///< What is known before a record is read.
+  bool needs_scan_per_record_ = false;
   std::optional<ResultCells> cells_;
   /// Gives a row of 1 or 0 for each record. Null if statement_ has to run for each record.
   sqlite3_stmt* scan_ = nullptr;

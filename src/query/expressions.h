@@ -20,6 +20,8 @@ class Expressions {
     std::span<const Cell> cells = {};
     /// Not empty if the key or the value was needed and does not decode: the reason.
     std::string_view undecoded = {};
+    /// Not empty if an expression could not use a value, and has gone on without it: the reason.
+    std::string_view fault = {};
   };
 
   /// `condition` may be empty, and then every record matches. Each text must be one expression.
@@ -36,6 +38,8 @@ class Expressions {
                                      const client::ConsumedRecord& record) = 0;
   /// For the cell with that index, of the record that has just matched.
   virtual schema::Provenance provenance_of(size_t index) const = 0;
+  /// Whether that text itself decides what becomes of a record without a value.
+  virtual bool handles_null_value(size_t text_index) const = 0;
   /// As Progress::warnings.
   virtual const std::vector<std::string>& warnings() const = 0;
 };

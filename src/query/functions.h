@@ -14,10 +14,16 @@ void define_text_functions(Engine& engine);
 void define_time_functions(Engine& engine);
 /// SQLite's sums round at each step, and count text as 0.
 void define_sum_functions(Engine& engine);
+/// Those behind type_checks.h and comparisons.h.
 void define_number_functions(Engine& engine);
+void define_comparing_functions(Engine& engine);
 
 /// Orders texts that are numbers by their values, and before other texts.
 inline constexpr const char* kValueCollation = "^numbers";
+
+inline constexpr std::string_view kTimestampBesideText =
+    "timestamp is a number of milliseconds, and is compared with a text; write "
+    "millis('2026-12-18 10:30') or ago('15m')";
 
 inline constexpr Real kOneDayMs = 86'400'000;
 inline constexpr Real kYear10000Ms = 253'402'300'800'000;
@@ -26,6 +32,8 @@ inline constexpr Real kYear10000Ms = 253'402'300'800'000;
 bool may_be_converted_time(const Engine& engine, sqlite3_value* value);
 /// A JSON number as an integer if it is written as one and fits, and otherwise as a real.
 Datum number_datum(Engine& engine, std::string_view digits);
+/// The number or the time that a text spells; otherwise the datum itself.
+Datum by_value(Engine& engine, const Datum& datum);
 /// The milliseconds of a date or a time of day in ISO 8601; NULL for any other text.
 Datum time_in_text(Engine& engine, std::string_view text);
 

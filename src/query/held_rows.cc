@@ -9,6 +9,7 @@
 
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
+#include "query/functions.h"
 
 namespace taffrail::query {
 namespace {
@@ -55,10 +56,13 @@ std::optional<uint64_t> loose_hash(Engine& engine, uint64_t hash, const Datum& d
   constexpr std::string_view kSpaces = " \t\n\v\f\r";
   std::string_view text = datum.bytes.substr(0, datum.bytes.find_last_not_of(kSpaces) + 1);
   text.remove_prefix(std::min(text.find_first_not_of(kSpaces), text.size()));
+  if (text.size() >= 5 && is_digit(text[0]) && (text[2] == ':' || text[4] == '-'))
+    if (const Datum time = time_in_text(engine, text); time.is_number())
+      return loose_hash(engine, hash, time);
   if (text.empty() || text.find_first_not_of("0123456789+-.eE") != std::string_view::npos)
     return hash_folded(hash, text);
   if (const std::optional<int64_t> number = parse_number(text)) return hash_integer(hash, *number);
-  // A date also consists of these characters.
+  // Many names of versions and parts also consist of these characters.
   for (size_t i = 1; i < text.size(); ++i)
     if ((text[i] == '-' || text[i] == '+') && lower_case(text[i - 1]) != 'e')
       return hash_folded(hash, text);

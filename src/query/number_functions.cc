@@ -1,149 +1,24 @@
-// The functions behind the edits of type_checks.h, and the order of the column `value`.
+// The functions behind type_checks.h that take their operands as numbers.
+#include <fmt/core.h>
 #include <sqlite3.h>
 
 #include <algorithm>
 #include <cmath>
+#include <iterator>
+#include <optional>
 
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
-#include "base/text/times.h"
 #include "query/functions.h"
-#include "schema/json_schema/decimal.h"
+#include "query/type_checks.h"
 
 namespace taffrail::query {
 namespace {
 
-template <class T>
-int three_way(const T& a, const T& b) {
-  return a < b ? -1 : b < a ? 1 : 0;
-}
+constexpr auto kBeyondIntegers = static_cast<Real>(INT64_MAX);
 
-int order_of_numbers(const Datum& a, const Datum& b) {
-  if (a.type == b.type)
-    return a.type == Datum::kReal ? three_way(a.real, b.real) : three_way(a.integer, b.integer);
-  if (a.type == Datum::kReal) return -order_of_numbers(b, a);
-  if (b.real >= static_cast<Real>(INT64_MAX)) return -1;
-  // The first comparison rounds a large integer, and the second decides a tie.
-  const int rough = three_way(static_cast<Real>(a.integer), b.real);
-  return rough != 0 ? rough : three_way(a.integer, static_cast<int64_t>(b.real));
-}
-
-// The number or the time that a text spells; otherwise the datum itself.
-Datum by_value(Engine& engine, const Datum& datum) {
-  if (datum.type != Datum::kText) return datum;
-  const std::string_view text = trimmed(datum.bytes);
-  if (!text.empty() && is_digit(text.back()) && parse_number<Real>(text))
-    return number_datum(engine, text);
-  if (text == "Infinity") return number_datum(engine, "9e999");
-  if (text == "-Infinity") return number_datum(engine, "-9e999");
-  const Datum time = time_in_text(engine, text);
-  return time.is_number() ? time : datum;
-}
-
-// Two times in ISO 8601 may differ in their zones, separators and precision.
-int order_of_texts(std::string_view a, std::string_view b) {
-  const auto may_be_time = [](std::string_view text) {
-    return text.size() >= 10 && text[4] == '-';
-  };
-  // Times of the same form need no parsing.
-  if (!may_be_time(a) || !may_be_time(b) ||
-      (a.size() == b.size() &&
-       (a.size() == 10 || (a[10] == b[10] && a.back() == 'Z' && b.back() == 'Z'))))
-    return a.compare(b);
-  const std::optional<DateTime> x = parse_date_time(a), y = parse_date_time(b);
-  if (!x || !y) return a.compare(b);
-  return three_way(std::pair(x->seconds, x->nanos), std::pair(y->seconds, y->nanos));
-}
-
-// Reports a bound whose size suggests the unit in which the time is stored.
-void check_bound(Engine& engine, sqlite3_value* time, sqlite3_value* bound) {
-  if (sqlite3_value_subtype(time) != kConvertedTimeSubtype ||
-      sqlite3_value_subtype(bound) == kConvertedTimeSubtype)
-    return;
-  const Real ms = std::abs(sqlite3_value_double(time)),
-             size = std::abs(sqlite3_value_double(bound));
-  if (size >= kYear10000Ms || (ms >= 1000 * kOneDayMs && size > 0 && size < kOneDayMs) ||
-      (ms < kOneDayMs && size > kOneDayMs && size < 1000 * kOneDayMs))
-    engine.warn("a declared time is milliseconds, but is compared with what seems another unit",
-                datum_of(bound));
-}
-
-void check_text_beside_number(Engine& engine, const Datum& text, const Datum& number) {
-  if (text.bytes == "true" || text.bytes == "false")
-    engine.warn("->> gives 1 and 0 for true and false, which equal no text; omit the quotes");
-  else if (text.bytes.size() == 4 && std::ranges::all_of(text.bytes, is_digit) &&
-           std::abs(number.real + static_cast<Real>(number.integer)) >= 1000 * kOneDayMs)
-    engine.warn("four digits were compared as a number; for a year, write a whole date", text);
-}
-
-// Nothing if either is NULL. What cannot be compared by value has SQLite's order of types.
-std::optional<int> order_of(Engine& engine, sqlite3_value* left, sqlite3_value* right,
-                            bool warns = true) {
-  Datum a = datum_of(left), b = datum_of(right);
-  if (a.type == Datum::kNull || b.type == Datum::kNull) return std::nullopt;
-  if (a.is_number() && b.is_number()) {
-    if (engine.has_converted_times) {
-      check_bound(engine, left, right);
-      check_bound(engine, right, left);
-    }
-    return order_of_numbers(a, b);
-  }
-  engine.guard().work(a.bytes.size() + b.bytes.size());
-  if (a.type == Datum::kText && b.type == Datum::kText) return order_of_texts(a.bytes, b.bytes);
-  if (a.is_number() != b.is_number()) {
-    Datum& other = a.is_number() ? b : a;
-    check_text_beside_number(engine, other, a.is_number() ? a : b);
-    other = by_value(engine, other);
-    if (warns && !other.is_number())
-      engine.warn(
-          "a number was ordered against text or bytes, which count as greater than every number",
-          other);
-  }
-  if (a.is_number() && b.is_number()) return order_of_numbers(a, b);
-  return a.type == b.type ? three_way(a.bytes, b.bytes) : three_way(a.type, b.type);
-}
-
-// This is the most frequent case, and needs no checks.
-bool are_two_plain_integers(const Engine& engine, Engine::Arguments given) {
-  return given.size() == 2 && !engine.has_converted_times &&
-         sqlite3_value_type(given[0]) == SQLITE_INTEGER &&
-         sqlite3_value_type(given[1]) == SQLITE_INTEGER;
-}
-
-void order_operands(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  if (are_two_plain_integers(engine, given))
-    return sqlite3_result_int(
-        context, three_way(sqlite3_value_int64(given[0]), sqlite3_value_int64(given[1])));
-  if (const std::optional<int> order = order_of(engine, given[0], given[1]))
-    sqlite3_result_int(context, *order);
-}
-
-void is_between(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  const std::optional<int> low = order_of(engine, given[0], given[1]);
-  const std::optional<int> high = order_of(engine, given[0], given[2]);
-  if (low.value_or(0) < 0 || high.value_or(0) > 0) return give(context, Datum::of(0));
-  if (low && high) give(context, Datum::of(1));
-}
-
-// All arguments but the first or the last are literals.
-void is_among(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  if (are_two_plain_integers(engine, given))
-    return sqlite3_result_int(
-        context, sqlite3_value_int64(given[0]) == sqlite3_value_int64(given[1]) ? 1 : 0);
-  if (given.empty() || sqlite3_value_type(given[0]) == SQLITE_NULL ||
-      sqlite3_value_type(given.back()) == SQLITE_NULL)
-    return;
-  const auto is_equal = [&](sqlite3_value* item) {
-    return order_of(engine, given[0], item, false) == 0;
-  };
-  give(context, Datum::of(std::ranges::any_of(given.subspan(1), is_equal) ? 1 : 0));
-}
-
-void check_sorted(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  sqlite3_result_value(context, given[0]);
-  const Datum datum = datum_of(given[0]);
-  if (datum.type == Datum::kText && is_json_number(datum.bytes))
-    engine.warn("numbers in text were sorted as text; to sort them by value, add + 0", datum);
+Real real_in(const Datum& number) {
+  return number.type == Datum::kReal ? number.real : static_cast<Real>(number.integer);
 }
 
 void check_computed_time(Engine& engine, sqlite3_value* value) {
@@ -152,54 +27,119 @@ void check_computed_time(Engine& engine, sqlite3_value* value) {
                 datum_of(value));
 }
 
-void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  check_computed_time(engine, given[0]);
-  const Datum datum = datum_of(given[0]);
-  if (datum.type < Datum::kText) return give(context, datum);
-  engine.guard().work(datum.bytes.size());
-  std::string_view rest = trimmed(datum.bytes);
-  if (rest.starts_with('+') || rest.starts_with('-')) rest.remove_prefix(1);
-  const size_t first = rest.starts_with('.') ? 1 : 0;
-  if (first >= rest.size() || !is_digit(rest[first]))
-    return engine.warn("a cast has given NULL for what is not a number", datum);
-  if (take_number<Real>(rest) && !rest.empty())
-    engine.warn("a cast has ignored the text after a number", datum);
-  give(context, datum);
-}
+struct LeadingNumber {
+  Datum number;  ///< NULL if the text does not begin with one.
+  bool is_all = false;
+};
 
-void check_factor(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  const Datum datum = datum_of(given[0]);
-  give(context, datum);
-  if (datum.type < Datum::kText) return check_computed_time(engine, given[0]);
+LeadingNumber leading_number(Engine& engine, const Datum& datum) {
+  if (datum.type < Datum::kText) return {datum, true};
   engine.guard().work(datum.bytes.size());
   std::string_view text = trimmed(datum.bytes);
+  const size_t sign = text.starts_with('+') || text.starts_with('-') ? 1 : 0;
+  const size_t first = sign + (text.substr(sign).starts_with('.') ? 1 : 0);
+  if (first >= text.size() || !is_digit(text[first])) return {};
   if (text.starts_with('+')) text.remove_prefix(1);
-  if (text.empty() || !is_digit(text.back()) || !parse_number<Real>(text))
-    engine.warn("arithmetic has taken what is not a number as 0, or as its first digits", datum);
+  std::string_view rest = text;
+  const bool fits = take_number<Real>(rest).has_value();
+  if (fits) text.remove_suffix(rest.size());
+  return {number_datum(engine, text), fits && rest.empty()};
 }
 
-// Only the same bytes are equal, so grouping and joins are not affected.
-int collate_values(void*, int a_size, const void* a_bytes, int b_size, const void* b_bytes) {
-  using schema::json_schema::Decimal;
-  const std::string_view a(static_cast<const char*>(a_bytes), static_cast<size_t>(a_size));
-  const std::string_view b(static_cast<const char*>(b_bytes), static_cast<size_t>(b_size));
-  const auto is_number = [](std::string_view text) {
-    return text.size() <= 400 && is_json_number(text);
-  };
-  const bool is_a_number = is_number(a);
-  if (is_a_number != is_number(b)) return is_a_number ? -1 : 1;
-  const int order = is_a_number ? three_way(Decimal::parse(a), Decimal::parse(b)) : 0;
-  return order != 0 ? order : a.compare(b);
+Datum cast_operand(Engine& engine, sqlite3_value* value) {
+  check_computed_time(engine, value);
+  const Datum datum = datum_of(value);
+  const LeadingNumber found = leading_number(engine, datum);
+  if (!found.is_all)
+    engine.reject(found.number.is_number() ? "a cast has ignored the text after a number"
+                                           : "a cast has given NULL for what is not a number",
+                  datum);
+  return found.number;
 }
 
-// Two texts have the order in which the column `value` is sorted.
-void order_values(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  std::optional<int> order = order_of(engine, given[0], given[1]);
-  const Datum a = datum_of(given[0]), b = datum_of(given[1]);
-  if (a.type == Datum::kText && b.type == Datum::kText)
-    order = collate_values(nullptr, static_cast<int>(a.bytes.size()), a.bytes.data(),
-                           static_cast<int>(b.bytes.size()), b.bytes.data());
-  if (order) give(context, Datum::of(*order));
+// The second argument says whether the target is an integer.
+void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum number = cast_operand(engine, given[0]);
+  if (sqlite3_value_int(given[1]) != 0 && std::abs(number.real) >= kBeyondIntegers)
+    engine.reject("a cast has given the nearest integer of 64 bits", datum_of(given[0]));
+  give(context, number);
+}
+
+// SQLite would make a whole decimal an integer, and ignore the places in the second argument.
+void cast_to_decimal(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum both[] = {cast_operand(engine, given[0]), datum_of(given[1])};
+  // A real would round a longer integer.
+  if (both[0].type == Datum::kInteger && std::abs(real_in(both[0])) < 1e15)
+    return sqlite3_result_double(context, real_in(both[0]));
+  const bool rounds = both[0].type == Datum::kReal && both[1].is_number();
+  give(context, rounds ? engine.stock("round(?, ?)", both) : both[0]);
+}
+
+Datum factor_in(Engine& engine, sqlite3_value* value) {
+  const Datum datum = datum_of(value);
+  check_computed_time(engine, value);
+  const LeadingNumber found = leading_number(engine, datum);
+  if (found.is_all) return found.number;
+  engine.reject("arithmetic has taken what is not a number as 0, or as its first digits", datum);
+  return found.number.is_number() ? found.number : Datum::of(0);
+}
+
+bool can_divide(Engine& engine, const Datum& dividend, const Datum& divisor) {
+  if (!dividend.is_number() || !divisor.is_number()) return false;
+  if (real_in(divisor) != 0) return true;
+  engine.reject("a division by zero has given NULL; if that is meant, divide by nullif(..., 0)");
+  return false;
+}
+
+// The third argument says whether the operands might be fractions in other records.
+void divide_operands(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum a = factor_in(engine, given[0]), b = factor_in(engine, given[1]);
+  if (!can_divide(engine, a, b)) return;
+  if (a.type == Datum::kReal || b.type == Datum::kReal ||
+      (a.integer == INT64_MIN && b.integer == -1))
+    return sqlite3_result_double(context, real_in(a) / real_in(b));
+  if (sqlite3_value_int(given[2]) != 0 && a.integer % b.integer != 0)
+    engine.warn(
+        "a division of whole numbers has dropped its remainder; multiply by 1.0 first to keep it, "
+        "or cast the result to integer",
+        a);
+  sqlite3_result_int64(context, a.integer / b.integer);
+}
+
+void take_remainder(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum both[] = {factor_in(engine, given[0]), factor_in(engine, given[1])};
+  if (!can_divide(engine, both[0], both[1])) return;
+  if (both[0].type == Datum::kInteger && both[1].type == Datum::kInteger)
+    return give(context, Datum::of(both[1].integer == -1 ? 0 : both[0].integer % both[1].integer));
+  for (const Datum& operand : both)
+    if (operand.real != std::floor(operand.real))
+      engine.reject("% has dropped the fraction of an operand; mod() keeps it", operand);
+  give(context, engine.stock("? % ?", both));
+}
+
+// The first argument is an index of kPartialFunctions.
+void call_partial_function(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  if (given.size() < 2 || given.size() > 3) return;
+  const auto index = static_cast<uint64_t>(sqlite3_value_int64(given[0]));
+  if (index >= std::size(kPartialFunctions)) return;
+  const Datum both[] = {factor_in(engine, given[1]),
+                        given.size() == 3 ? factor_in(engine, given[2]) : Datum::of(0)};
+  const std::string_view name = kPartialFunctions[index];
+  const Datum result = engine.stock(fmt::format("{}({})", name, given.size() == 3 ? "?,?" : "?"),
+                                    {both, given.size() - 1});
+  if (both[0].is_number() && both[1].is_number() &&
+      (!result.is_number() || std::isinf(result.real)))
+    engine.reject(fmt::format("{}() has no finite result for its argument", name), both[0]);
+  give(context, result);
+}
+
+void give_truth(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum datum = datum_of(given[0]);
+  if (datum.bytes == "true" || datum.bytes == "false")
+    return give(context, Datum::of(datum.bytes == "true" ? 1 : 0));
+  const LeadingNumber found = leading_number(engine, datum);
+  if (!found.is_all) engine.reject("a condition is neither true, false nor a number", datum);
+  if (datum.type != Datum::kNull) give(context, Datum::of(real_in(found.number) != 0 ? 1 : 0));
 }
 
 }  // namespace
@@ -210,14 +150,20 @@ Datum number_datum(Engine& engine, std::string_view digits) {
 }
 
 void define_number_functions(Engine& engine) {
-  engine.define("^order", 2, order_operands);
-  engine.define("^order_values", 2, order_values);
-  engine.define("^factor", 1, check_factor);
-  engine.define("^between", 3, is_between);
-  engine.define("^among", -1, is_among);
-  engine.define("^sorted", 1, check_sorted);
-  engine.define("^cast", 1, check_cast);
-  sqlite3_create_collation(engine.db(), kValueCollation, SQLITE_UTF8, nullptr, collate_values);
+  using Given = Engine::Arguments;
+  engine.define("^factor", 1, [](Engine& e, sqlite3_context* c, Given given) {
+    give(c, factor_in(e, given[0]));
+  });
+  engine.define("^divide", 3, divide_operands);
+  engine.define("^remainder", 2, take_remainder);
+  engine.define("^partial", -1, call_partial_function);
+  engine.define("^cast", 2, check_cast);
+  engine.define("^decimal", 2, cast_to_decimal);
+  engine.define("^truth", 1, give_truth);
+  engine.define("try_number", 1, [](Engine& e, sqlite3_context* c, Given given) {
+    if (const LeadingNumber found = leading_number(e, datum_of(given[0])); found.is_all)
+      give(c, found.number);
+  });
 }
 
 }  // namespace taffrail::query

@@ -2,14 +2,14 @@
 #pragma once
 
 #include "query/engine.h"
-#include "query/tokens.h"
+#include "query/syntax.h"
 
 namespace taffrail::query {
 
 class ResultCells {
  public:
-  /// `statement` was compiled from `tokens`, and is needed only during this call.
-  ResultCells(Engine& engine, sqlite3_stmt* statement, const Tokens& tokens);
+  /// `statement` is needed only during this call. `types` are those of its columns, if known.
+  ResultCells(Engine& engine, sqlite3_stmt* statement, std::span<const Type> types);
 
   std::span<const std::string> names() const { return names_; }
   /// The current row of a statement with the same columns. It is valid until the next step.
@@ -17,7 +17,7 @@ class ResultCells {
 
  private:
   struct Slot {
-    /// Sorting drops the subtype that marks JSON, so the statement's text is consulted too.
+    /// Sorting drops the subtype that marks JSON, so the type is consulted too.
     bool is_json_expression = false;
     bool is_record_part = false;
     std::string digits;

@@ -1,9 +1,11 @@
-// Changes to the text of a statement before SQLite compiles it.
+// Changes to the text of a statement before SQLite compiles it. Pure.
 #pragma once
 
-#include "query/engine.h"
-#include "query/row.h"
-#include "query/tokens.h"
+#include <map>
+#include <optional>
+#include <variant>
+
+#include "query/syntax.h"
 
 namespace taffrail::query {
 
@@ -27,43 +29,45 @@ class Edited {
   std::string text_;
 };
 
-/// Refuses what SQLite would misread in silence, such as other encodings and integers beyond 64
-/// bits.
-Answer<> check_tokens(const Tokens& tokens);
-/// Gives an error of SQLite its place in the original text, and advice.
-Failure explained(Failure failure, const Tokens& tokens, const Edited& edited);
-/// json_each() and json_tree() end a query at a text that is not JSON. These edits give them NULL
-/// in place of such a key or value.
-std::vector<Edit> guard_json_tables(const Tokens& tokens);
-
-/// Makes expressions such as `value->>'customer'` columns of their table, with the same meaning.
-/// SQLite then sorts and holds the field in place of the whole value, and a join can hash it.
-class FieldRewriter {
+/// The text of a tree, with changes to its nodes. A copy can be changed further.
+class Rewriting {
  public:
-  /// `tokens` outlives it.
-  explicit FieldRewriter(const Tokens& tokens);
-  /// Every table must have these.
-  std::span<const Field> fields() const { return fields_; }
-  /// Returns `edits` with those for the fields. `reads` are those of the text with `edits` alone.
-  Answer<std::vector<Edit>> rewrite(Engine& engine, const std::vector<Edit>& edits,
-                                    const std::vector<Engine::Read>& reads);
+  /// A node stands for its text with all its changes, also the later ones.
+  using Piece = std::variant<std::string, const Node*>;
+  using Pieces = std::vector<Piece>;
+
+  /// `tree` outlives it. Each of `renames` replaces whole tokens within one node.
+  Rewriting(const Tree& tree, std::span<const Edit> renames);
+
+  const Tree& tree() const { return *tree_; }
+  /// `pieces` are one operand. They may hold the parts of `node`, but not the node itself.
+  void replace(const Node& node, Pieces pieces);
+  /// Around its replacement, and around earlier enclosures.
+  void enclose(const Node& node, std::string before, Pieces after);
+  /// Makes it the first argument of a function. `more` begins with a comma.
+  void pass_to(std::string_view function, const Node& node, std::string_view more = {});
+  /// Replaces it by a call.
+  void call(const Node& node, std::string_view function, const Pieces& arguments);
+  void respell(size_t token, std::string text);
+
+  std::string text() const;
+  /// The table and the dot before the name of a column; empty if there are none.
+  std::string qualifier_of(const Node& column) const;
 
  private:
-  /// The tokens from `first` to `last` of one expression. A qualifier is among them.
-  struct Use {
-    size_t first = 0;
-    size_t column = 0;
-    size_t last = 0;
-    size_t field = 0;
+  struct Change {
+    std::optional<Pieces> replacement;
+    std::string before;
+    Pieces after;
   };
-  std::optional<Use> use_at(size_t column);
-  std::vector<Edit> with_fields(std::vector<Edit> edits) const;
-  bool means_the_same(std::vector<Engine::Read> now, const std::vector<Engine::Read>& before) const;
-  std::vector<Edit> join_hints(const std::vector<Edit>& edits) const;
+  void append(std::string& out, const Node& node) const;
+  void append(std::string& out, const Pieces& pieces) const;
+  void append_parts(std::string& out, const Node& node) const;
+  void append_source(std::string& out, size_t begin, size_t end) const;
 
-  const Tokens& tokens_;
-  std::vector<Field> fields_;
-  std::vector<Use> uses_;
+  const Tree* tree_;
+  std::map<size_t, Edit> renames_;  ///< By their beginnings.
+  std::map<const Node*, Change> changes_;
 };
 
 }  // namespace taffrail::query

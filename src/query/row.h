@@ -38,7 +38,7 @@ inline constexpr std::string_view kColumnNames[kColumnCount] = {
     "value_schema_id", "key_type",    "value_type", "^key",       "^value",
     "^key_json",       "^value_json"};
 
-/// A further column that stands for an expression such as `value->>'customer'` (rewrite.h).
+/// A further column that stands for an expression such as `value->>'customer'` (fields.h).
 struct Field {
   Column source = kValueColumn;
   JsonPath path;
@@ -61,7 +61,7 @@ class Decoding {
   std::string undecoded;
   /// The row that was last given a record; null once it is destroyed.
   Row* current_row = nullptr;
-  /// Whether a key whose schema is a number is given as text (type_checks.h), and may be sorted.
+  /// Whether a key whose schema is a number is given as text (comparisons.h), and may be sorted.
   bool has_text_keys = false;
   bool sorts_keys = false;
 

@@ -97,7 +97,7 @@ void add_term(sqlite3_context* context, int, sqlite3_value** given) {
     sqlite3_value_numeric_type(given[0]);
     term = datum_of(given[0]);
     if (!term.is_number())
-      return engine.warn("a sum or an average has left out what is not a number", term);
+      return engine.reject("a sum or an average has left out what is not a number", term);
     if (term.type == Datum::kInteger)
       sum->add(term.integer, kSign);
     else

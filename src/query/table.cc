@@ -229,9 +229,7 @@ class VirtualTable final : public Table {
     sqlite3_value* copy = sqlite3_value_dup(bound);
     if (copy == nullptr) return {};
     if (sqlite3_value_numeric_type(copy) == SQLITE_TEXT && condition.column == kTimestampColumn)
-      decoding_.engine.warn(
-          "timestamp is a number of milliseconds, and is compared with a text; write "
-          "millis('2026-12-18 10:30') or ago('15m')");
+      decoding_.engine.reject(kTimestampBesideText);
     const Numbers::Span span = Numbers::satisfying(condition.comparison, datum_of(copy));
     sqlite3_value_free(copy);
     return span;

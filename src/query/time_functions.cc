@@ -54,11 +54,14 @@ void check_time_unit(Engine& engine, Real ms, const Datum& given) {
 void check_seconds(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const Datum datum = datum_of(given[0]);
   give(context, datum);
-  if (!datum.is_number()) return;
+  if (datum.type == Datum::kNull) return;
+  if (sqlite3_value_numeric_type(given[0]) >= SQLITE_TEXT)
+    return engine.reject("'unixepoch' has given NULL for what is not a number", datum_of(given[0]));
   const Real ms = sqlite3_value_double(given[0]) * 1000;
-  check_time_unit(engine, ms, datum);
+  check_time_unit(engine, ms, datum_of(given[0]));
   if (ms >= kYear10000Ms)
-    engine.warn("'unixepoch' takes seconds, and has given NULL; omit it for milliseconds", datum);
+    engine.reject("'unixepoch' takes seconds, and has given NULL; omit it for milliseconds",
+                  datum_of(given[0]));
 }
 
 // The microseconds of a time in the years 0 to 9999. Nothing for NULL, and after a warning.
@@ -75,7 +78,7 @@ std::optional<int64_t> micros_in(Engine& engine, sqlite3_value* value) {
     return static_cast<int64_t>(whole) * 1000 +
            std::min<int64_t>(std::llround((real - whole) * 1000), 999);
   }
-  engine.warn(
+  engine.reject(
       "a function of times has given NULL for what is neither ISO 8601 nor milliseconds since 1970",
       given);
   return std::nullopt;
@@ -109,7 +112,18 @@ void adapt_time(Engine& engine, sqlite3_context* context, Engine::Arguments give
     if (const int64_t day = sqlite3_value_int64(given[0]);
         sqlite3_value_int(given[1]) == 0 || day <= 0 || day >= kJulianDaysEnd)
       return write_time(engine, context, given);
+  if (datum.type >= Datum::kText && !equal_ignoring_case(datum.bytes, "now") &&
+      !time_in_text(engine, datum.bytes).is_number() &&
+      !engine.stock("julianday(?)", {&datum, 1}).is_number())
+    return write_time(engine, context, given);
   give(context, datum);
+}
+
+// For the operand of LIKE, if the pattern begins like a date.
+void spell_time(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum datum = datum_of(given[0]);
+  const bool is_time = datum.is_number() && std::abs(sqlite3_value_double(given[0])) < kYear10000Ms;
+  is_time ? write_time(engine, context, given) : give(context, datum);
 }
 
 // For a modifier that is computed, so that adapt_time() has run regardless of it.
@@ -179,6 +193,7 @@ void define_time_functions(Engine& engine) {
       give(c, Datum::of(e.guard().started_at().ms - *ms));
   });
   engine.define("^time", 2, adapt_time);
+  engine.define("^spelt_time", 1, spell_time);
   engine.define("^seconds", 1, check_seconds);
   engine.define("^modifier", 1, check_modifier);
   engine.define("^instant", 1, label_instant, /*is_deterministic=*/false);

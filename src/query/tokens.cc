@@ -1,7 +1,6 @@
 #include "query/tokens.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/text/strings.h"
 #include "query/database.h"
@@ -113,26 +112,6 @@ Tokens::Tokens(std::string_view sql) : sql_(sql) {
     }
     tokens_.push_back(token);
   }
-}
-
-std::vector<TokenRange> Tokens::items_in(size_t open) const {
-  std::vector<TokenRange> items;
-  if ((*this)[open + 1].is_any({"select", "with", "values", ")"})) return items;
-  for (size_t i = open + 1, begin = i; i <= partner(open); ++i) {
-    if ((*this)[i].is("("))
-      i = partner(i);
-    else if (i == partner(open) || (*this)[i].is(","))
-      items.push_back({std::exchange(begin, i + 1), i});
-  }
-  return items;
-}
-
-size_t Tokens::case_end(size_t i) const {
-  for (int depth = 0; i < size(); ++i) {
-    if (tokens_[i].is("case")) ++depth;
-    if (tokens_[i].is("end") && !(*this)[i - 1].is(".") && --depth == 0) break;
-  }
-  return i;
 }
 
 std::string quoted_name(std::string_view name) {

@@ -1,5 +1,5 @@
 // Splits SQL as SQLite does, except that the name of a table may have dots and hyphens. SQLite
-// still parses the statement, and no guard depends on these tokens. Pure.
+// also parses the statement, and no guard depends on these tokens. Pure.
 #pragma once
 
 #include <cstdint>
@@ -57,10 +57,6 @@ class Tokens {
   size_t partner(size_t i) const {
     return i < partners_.size() ? std::min(partners_[i], size()) : size();
   }
-  /// The parts between the commas of the parentheses that begin at `open`. A subquery has none.
-  std::vector<TokenRange> items_in(size_t open) const;
-  /// The index of the END of the CASE at `i`; size() if there is none.
-  size_t case_end(size_t i) const;
 
  private:
   std::string_view sql_;

@@ -1,20 +1,27 @@
-// SQLite takes text as greater than every number, and casts any text to 0, both in silence. Its
-// operators cannot be replaced, so these edits put functions in their place. The functions compare
-// a number with a text by value, and warn if they cannot.
+// SQLite takes any text as the number 0, and gives NULL where PostgreSQL fails, both in silence.
+// These changes pass each operand whose type allows that through a function, which converts it or
+// reports it. Forms that the two read differently get a warning.
 #pragma once
 
+#include <string_view>
+
+#include "query/engine.h"
 #include "query/rewrite.h"
 
 namespace taffrail::query {
 
-/// Appends to `edits`, with which SQLite accepts the text after `prefix`. Comparisons that can
-/// narrow a scan stay as they are. If the result exceeds SQLite's limits, it warns instead.
-void add_type_checks(Engine& engine, const Tokens& tokens, std::vector<Edit>& edits,
-                     const std::string& prefix = {});
+/// SQLite gives NULL for some of their arguments.
+inline constexpr std::string_view kPartialFunctions[] = {"sqrt", "ln",    "log",   "log2", "log10",
+                                                         "exp",  "pow",   "power", "mod",  "asin",
+                                                         "acos", "acosh", "atanh"};
 
-/// Whether keys may be matched where no edit reaches: by USING, in a compound, or under another
-/// name. A number would not equal its text there, so all keys have to be text.
-bool has_unchecked_matches(const Tokens& tokens);
-bool may_sort_keys(const Tokens& tokens);
+/// For a text that exceeds SQLite's limits with the checks, and runs without them.
+inline constexpr std::string_view kUncheckedWarning =
+    "this is nested too deeply for its types to be checked, so text counts as greater than every "
+    "number, and as 0 in arithmetic";
+
+void check_types(Engine& engine, Rewriting& sql);
+/// For an expression whose truth is tested.
+void check_condition(Rewriting& sql, const Node& condition);
 
 }  // namespace taffrail::query

@@ -39,6 +39,47 @@ TEST(Transform, ChangesOnlyWhatItsExpressionsName) {
             pipe::Outcome::kDropped);
 }
 
+TEST(Transform, FailsARecordAtWhichAnExpressionGoesWrong) {
+  const client::ConsumedRecord input{Offset(0), 0, "k", R"({"a":"x","b":"y","n":0})", {}};
+  for (const char* text : {"cast(value->>'a' as real)", "value->>'a' + 1", "1 / value->>'n'",
+                           "iso_time(value->>'a')", "value->>'a' > 1", "max(value->>'a', 1)"})
+    for (const pipe::Shape& shape : {pipe::Shape{.where = text}, {.key = text}, {.value = text}})
+      EXPECT_EQ(transformed(shape, input).value().kind, pipe::Outcome::kFailed) << text;
+  EXPECT_THAT(transformed({.value = "value->>'b' * 2"}, input).value().reason,
+              testing::EndsWith("the value is 'y'"));
+  const std::pair<const char*, std::optional<std::string>> rightly[] = {
+      {"value->>'a' || ' ' || value->>'b'", "x y"},
+      {"value->>'a' = 1", "0"},
+      {"value->>'gone' + 1", std::nullopt},
+      {"try_number(value->>'a')", std::nullopt},
+      {"1 / nullif(value->>'n', 0)", std::nullopt}};
+  for (const auto& [text, value] : rightly) {
+    const pipe::Outcome outcome = transformed({.value = text}, input).value();
+    EXPECT_EQ(outcome.kind, pipe::Outcome::kOutput) << text;
+    EXPECT_EQ(outcome.record.value, value) << text;
+  }
+}
+
+TEST(Transform, JudgesEachRecordByItself) {
+  sim::World world(1, {}, std::make_shared<StackPool>(schema::kStackBytes));
+  const sim::NodeId node = world.add_node();
+  world.start(node);
+  world.run_fiber(node, [&](Task& task, Runtime& runtime) {
+    const std::pair<const char*, const char*> cases[] = {
+        {"max(value->>0, value->>1) != ''", "oFFoo"}, {"value->>0 = 1 or 1 / 0", "ooooF"}};
+    for (const auto& [where, expected] : cases) {
+      const auto transform = pipe::compile_transform(runtime, nullptr, {.where = where});
+      std::string outcomes;
+      for (const char* value : {"[1,2]", R"([1,"a"])", R"([1,"a"])", "[1,2]", R"(["a","b"])"}) {
+        client::ConsumedRecord input{Offset(0), 0, {}, value, {}};
+        outcomes +=
+            transform.value()(task, 0, input).value().kind == pipe::Outcome::kFailed ? 'F' : 'o';
+      }
+      EXPECT_EQ(outcomes, expected) << where;
+    }
+  });
+}
+
 TEST(Transform, RefusesAConditionThatWouldSearchNoArray) {
   const client::ConsumedRecord input{Offset(0), 0, std::nullopt, R"({"tags":["a"]})", {}};
   const auto has_tag = [&](const std::string& column) {

@@ -202,7 +202,7 @@ TEST(Types, WhatCannotBeUsedIsReported) {
   w.run([&](Task& task) {
     const std::pair<std::string, const char*> cases[] = {
         {"cast('' as real)", "null | a cast"},
-        {"cast('12,5' as decimal(4, 1))", "12 | a cast"},
+        {"cast('12,5' as decimal(4, 1))", "12.0 | a cast"},
         {"2 * 'n/a'", "0 | arithmetic"},
         {"1 = '[\"1,5\"]'->>0 + 0", "1 | arithmetic"},
         {"date(1790000000000 / 1000)", "\"1970-01-21\" | a time falls"},

@@ -230,7 +230,7 @@ class Decoder {
         separate();
         const bool has_label = writes_labels_ && field.declared.has_meaning();
         if (has_label) open_label(out_, field.declared);
-        append_scalar(out_, field, *bits, !is_for_queries_);
+        append_scalar(out_, field, *bits, is_for_queries_);
         if (has_label) out_ += ']';
         TRY(check_size());
       }
@@ -254,7 +254,7 @@ class Decoder {
     if (field.kind == Kind::kBytes)
       out_.append("\"").append(to_base64(text)).append("\"");
     else
-      append_scalar(out_, field, reader_.bits(last(run)), !is_for_queries_);
+      append_scalar(out_, field, reader_.bits(last(run)), is_for_queries_);
     return {};
   }
 
@@ -307,7 +307,11 @@ class Decoder {
     if (type.form == Form::kOnlyField) return value(type.fields[0], find(own, 1));
     if (type.form == Form::kValue) {
       const uint32_t number = own.empty() ? 1 : last(own).number;  // Field 1 is the null.
-      return single(*type.numbered(number), find(own, number));
+      // Its numbers are those of JSON, so it declares no fraction.
+      if (const Field& field = *type.numbered(number); field.kind != Kind::kDouble)
+        return single(field, find(own, number));
+      append_scalar(out_, *type.numbered(number), reader_.bits(last(own)));
+      return {};
     }
     const Seconds time{static_cast<int64_t>(reader_.bits(last(find(own, 1)))),
                        static_cast<int32_t>(reader_.bits(last(find(own, 2))))};

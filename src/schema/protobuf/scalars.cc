@@ -30,9 +30,14 @@ void append_digits(std::string& out, T number) {
 }
 
 template <class T>
-void append_real(std::string& out, T number) {
-  if (std::isfinite(number)) return append_digits(out, number);
-  out += std::isnan(number) ? "\"NaN\"" : number > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+void append_real(std::string& out, T number, bool shows_fraction) {
+  if (!std::isfinite(number)) {
+    out += std::isnan(number) ? "\"NaN\"" : number > 0 ? "\"Infinity\"" : "\"-Infinity\"";
+    return;
+  }
+  const size_t begin = out.size();
+  append_digits(out, number);
+  if (shows_fraction && out.find_first_of(".e", begin) == std::string::npos) out += ".0";
 }
 
 template <class T, class Bits>
@@ -115,11 +120,12 @@ uint64_t scalar_value(Kind kind, uint64_t bits) {
   return static_cast<uint64_t>(int64_t{static_cast<int32_t>(bits)});
 }
 
-void append_scalar(std::string& out, const Field& field, uint64_t bits, bool quotes_wide) {
+void append_scalar(std::string& out, const Field& field, uint64_t bits, bool is_for_queries) {
   const uint64_t value = scalar_value(field.kind, bits);
-  if (field.kind == Kind::kDouble) return append_real(out, std::bit_cast<double>(value));
+  if (field.kind == Kind::kDouble)
+    return append_real(out, std::bit_cast<double>(value), is_for_queries);
   if (field.kind == Kind::kFloat)
-    return append_real(out, std::bit_cast<float>(static_cast<uint32_t>(value)));
+    return append_real(out, std::bit_cast<float>(static_cast<uint32_t>(value)), is_for_queries);
   if (field.kind == Kind::kBool) {
     out += value != 0 ? "true" : "false";
     return;
@@ -132,7 +138,7 @@ void append_scalar(std::string& out, const Field& field, uint64_t bits, bool quo
     if (const auto name = type->names.find(static_cast<int32_t>(value)); name != type->names.end())
       return json::write_string(out, name->second);
   }
-  const bool is_quoted = quotes_wide && is_wide(field.kind);
+  const bool is_quoted = !is_for_queries && is_wide(field.kind);
   if (is_quoted) out += '"';
   if (is_signed(field.kind))
     append_digits(out, static_cast<int64_t>(value));

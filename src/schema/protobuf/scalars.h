@@ -17,8 +17,10 @@ namespace taffrail::schema::protobuf {
 uint64_t scalar_value(Kind kind, uint64_t bits);
 bool is_signed(Kind kind);
 
-/// `field` is neither a text nor a message. With `quotes_wide`, a 64-bit integer is a string.
-void append_scalar(std::string& out, const Field& field, uint64_t bits, bool quotes_wide = true);
+/// `field` is neither a text nor a message. For queries, a 64-bit integer is a number instead of a
+/// string, and a whole float or double is still written as a fraction.
+void append_scalar(std::string& out, const Field& field, uint64_t bits,
+                   bool is_for_queries = false);
 /// Numbers may be given as strings. Errors: kInvalid, also for a value that does not fit.
 Result<uint64_t> scalar_bits(const Field& field, const json::Value& value);
 

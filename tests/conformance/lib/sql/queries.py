@@ -154,7 +154,11 @@ class QueryDrawer:
         pool = self.over(a, b)
         results = [pool.field("id", a), pool.field("id", b)]
         way = self.draws.choice(("join", "join", "left join", "full join"))
-        condition = filled("on ({}) = ({})", *self.matched(a, b))
+        sides = self.matched(a, b)
+        # PostgreSQL refuses a full join on what turns out to be constant.
+        if way == "full join":
+            sides = pool.field("m", a), pool.field(self.draws.choice(("n", "f")), b)
+        condition = filled("on ({}) = ({})", *sides)
         if not a.is_topic and not b.is_topic and pool.chance(0.5):
             condition = filled(f"using ({self.draws.choice(('n', 'f', 's', 'key'))})")
         template = f"select {{}} from {{}} {way} {{}} {{}}{{}}"

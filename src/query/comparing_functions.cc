@@ -63,9 +63,9 @@ void check_bound(Engine& engine, sqlite3_value* time, sqlite3_value* bound) {
 Datum beside_number(Engine& engine, const Datum& datum, bool is_ordered) {
   const Datum found = by_value(engine, datum);
   if (found.type < Datum::kText) return found;
-  if (found.bytes == "true" || found.bytes == "false")
-    engine.reject("->> gives 1 and 0 for true and false, which equal no text; omit the quotes");
-  else if (is_ordered)
+  if (!is_ordered && resembles_truth(found.bytes))
+    engine.warn("->> gives 1 and 0 for true and false; write these words without quotes", found);
+  if (is_ordered)
     engine.reject(
         "a number was ordered against text or bytes, which count as greater than every number",
         found);
@@ -80,11 +80,31 @@ void check_order_of_texts(Engine& engine, const Datum& a, const Datum& b) {
       order_of_numbers(number_datum(engine, a.bytes), number_datum(engine, b.bytes)) !=
           three_way(a.bytes, b.bytes))
     engine.warn(kSortedAsText, a);
+  const auto begins_like_time = [](std::string_view text) {
+    constexpr std::string_view kForm = "0000-00-00T00:00";
+    return std::ranges::equal(
+        text.substr(0, kForm.size()), kForm.substr(0, text.size()), [](char c, char form) {
+          return form == '0' ? is_digit(c) : c == form || (form == 'T' && c == ' ');
+        });
+  };
+  // The start of a time, such as a month, is ordered rightly.
+  for (const auto& [time, other] : {std::pair(a, b), std::pair(b, a)})
+    if (time.bytes.size() >= 10 && time.bytes[4] == '-' &&
+        time.bytes.size() + other.bytes.size() < 100 &&
+        (!begins_like_time(other.bytes) ||
+         (other.bytes.size() > 16 && other.bytes.size() != time.bytes.size() &&
+          !parse_date_time(other.bytes))) &&
+        parse_date_time(time.bytes))
+      engine.warn("a time was ordered as text against what is not ISO 8601", other);
 }
 
 void check_year(Engine& engine, const Datum& text) {
-  if (text.bytes.size() == 4 && std::ranges::all_of(text.bytes, is_digit))
-    engine.warn("four digits were compared as a number; for a year, write a whole date", text);
+  const bool may_be_day =
+      text.bytes.size() == 8 && (text.bytes.starts_with("19") || text.bytes.starts_with("20"));
+  if ((text.bytes.size() == 4 || may_be_day) && std::ranges::all_of(text.bytes, is_digit))
+    engine.warn(
+        "digits were compared as a number; for a time, write a whole date such as '2026-12-18'",
+        text);
 }
 
 enum class Question : uint8_t {
@@ -202,8 +222,25 @@ void give_matched(Engine& engine, sqlite3_context* context, Engine::Arguments gi
           : number.type == Datum::kReal && number.real != std::floor(number.real) &&
                 engine.digits_of(number.real) == datum.bytes)
     return give(context, number);
-  note_sighting(engine, datum, given[1]);
   give(context, datum);
+  // The two sides of the comparison have neighbouring places, of which the first is even.
+  const auto place = static_cast<uint64_t>(sqlite3_value_int64(given[1]));
+  if ((place | 1U) >= engine.sightings.size()) return;
+  engine.guard().work(datum.bytes.size());
+  const uint8_t own = datum.is_number()                     ? kSawNumber
+                      : by_value(engine, datum).is_number() ? kSawNumberInText
+                                                            : 0;
+  engine.sightings[place] |= own;
+  if (own != 0) report_sightings(engine, own | (engine.sightings[place ^ 1U] & ~own), datum);
+}
+
+// For the other side of a join with a key, which SQLite compares as text.
+void give_as_key(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum datum = datum_of(given[0]);
+  const bool is_whole = datum.type == Datum::kReal && datum.real == std::floor(datum.real) &&
+                        std::abs(datum.real) < 1e15;
+  engine.guard().work(datum.bytes.size());
+  give(context, is_whole ? Datum::of(static_cast<int64_t>(datum.real)) : datum);
 }
 
 // Only the same bytes are equal, so grouping and joins are not affected.
@@ -233,9 +270,21 @@ void order_values(Engine& engine, sqlite3_context* context, Engine::Arguments gi
 
 }  // namespace
 
+std::optional<bool> truth_in_text(std::string_view text) {
+  if (equal_ignoring_case(text, "true")) return true;
+  return equal_ignoring_case(text, "false") ? std::optional(false) : std::nullopt;
+}
+
+bool resembles_truth(std::string_view text) {
+  return std::ranges::any_of(
+      std::initializer_list<std::string_view>{"t", "f", "y", "n", "yes", "no", "on", "off"},
+      [&](std::string_view word) { return equal_ignoring_case(text, word); });
+}
+
 Datum by_value(Engine& engine, const Datum& datum) {
   if (datum.type != Datum::kText) return datum;
   const std::string_view text = trimmed(datum.bytes);
+  if (const std::optional<bool> truth = truth_in_text(text)) return Datum::of(*truth ? 1 : 0);
   if (text == "Infinity") return number_datum(engine, "9e999");
   if (text == "-Infinity") return number_datum(engine, "-9e999");
   if (text.empty() || (!is_digit(text[0]) && text[0] != '-' && text[0] != '.')) return datum;
@@ -270,6 +319,7 @@ void define_comparing_functions(Engine& engine) {
   });
   engine.define("^bound", 2, give_bound);
   engine.define("^time_bound", 1, give_time_bound);
+  engine.define("^key", 1, give_as_key);
   engine.define("^matched", 2, give_matched);
   engine.define("^watched", 2, [](Engine& e, sqlite3_context* c, Given given) {
     sqlite3_result_value(c, given[0]);

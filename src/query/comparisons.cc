@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "query/json_text.h"
 #include "query/row.h"
 #include "query/typing.h"
@@ -16,6 +18,16 @@ namespace {
 
 /// A function takes at most 127 arguments.
 constexpr size_t kListedItemsMax = 100;
+
+// Such as 2026-6-1 and 2026/06/01.
+bool resembles_date(std::string_view text) {
+  const std::vector<std::string_view> parts =
+      split_at(text.substr(0, text.find(' ')), text.contains('/') ? "/" : "-");
+  return parts.size() == 3 && parts[0].size() == 4 && parts[1].size() <= 2 &&
+         parts[2].size() <= 2 && (parts[1].size() + parts[2].size() < 4 || text.contains('/')) &&
+         std::ranges::all_of(parts,
+                             [](std::string_view part) { return parse_number(part).has_value(); });
+}
 
 class ComparisonChecker {
  public:
@@ -58,6 +70,9 @@ class ComparisonChecker {
       default:
         if (node.is_table() || (node.kind == Node::kSelect && node.is_distinct))
           for (const Attribute* column : node.columns) watches_.add({column});
+        if (node.kind == Node::kTableFunction && !node.columns.empty())
+          engine_.warn(
+              "USING does not match the numbers of json_each() with their texts; write ON");
     }
   }
 
@@ -145,8 +160,13 @@ class ComparisonChecker {
     for (const Node* side : sides.subspan(1))
       for (const auto& [a, b] :
            {std::pair<const Node*, const Node*>(sides[0], side), {side, sides[0]}}) {
-        if (a->type == Type::kBytes && is_textual(b->type))
+        if (a->type == Type::kBytes && b->bare().kind == Node::kString)
           engine_.warn("bytes equal no text; write cast(... as text)");
+        if (b->type == Type::kText && b->bare().kind == Node::kString &&
+            resembles_date(tree_.word_of(b->bare()).unquoted()))
+          engine_.warn(
+              "a date is compared as text, because it is not in ISO 8601; write it like "
+              "'2026-12-18 10:30'");
         if (a->type == Type::kJson && b->bare().kind == Node::kString &&
             json_mistake(tree_.word_of(b->bare()).unquoted()))
           engine_.warn("-> gives JSON, in which a string has its quotes; ->> gives the text");
@@ -189,8 +209,9 @@ class ComparisonChecker {
     if (leaves_to_sqlite(sides, 0)) return false;
     if (sides.size() <= kListedItemsMax + 1) return true;
     if (converts_to_numbers(sides, false, true)) return false;
-    const std::string place = fmt::format(",{}", watches_.add_separate_place());
-    for (const Node* side : sides) sql_.pass_to("^matched", *side, place);
+    const size_t place = watches_.add_two_sides();
+    for (const Node* side : sides)
+      sql_.pass_to("^matched", *side, fmt::format(",{}", side == sides[0] ? place : place + 1));
     return false;
   }
 
@@ -210,9 +231,17 @@ class ComparisonChecker {
     };
     const Node &a = *node.parts[0], &b = *node.parts[1];
     if (!is_indexed(a, b) && !is_indexed(b, a)) return false;
-    // SQLite converts the other side to the type of such a column.
-    if (a.type != Type::kKey && b.type != Type::kKey && !is_position(a) && !is_position(b))
+    if (is_position(a) || is_position(b)) return true;
+    const Node &key = a.type == Type::kKey ? a : b, &other = &key == &a ? b : a;
+    if (key.type != Type::kKey) {
       watch_sides(node.parts, 0);
+    } else if (is_numeric(other.type) && is_indexed(other, key)) {
+      sql_.pass_to("^bound", key, ",0");
+    } else if (!is_textual(other.type) && other.type != Type::kKey && other.type != Type::kValue) {
+      // No index on the other side would serve a comparison with a key.
+      if (!is_indexed(key, other)) return false;
+      sql_.pass_to("^key", other);
+    }
     return true;
   }
 
@@ -236,16 +265,16 @@ class ComparisonChecker {
     if (set.columns.size() != 1 || left.has_collation || set.columns[0]->has_collation)
       return watch_sides(node.parts, 0);
     const Type type = set.columns[0]->type;
-    if (type == Type::kText && left.type == Type::kText) return;
+    if ((type == Type::kText && left.type == Type::kText) || has_one_spelling(tree_, left)) return;
     if (is_numeric(type)) {
       if (!is_numeric(left.type)) sql_.pass_to("^bound", left, ",0");
       return;
     }
-    const size_t place = watches_.add_separate_place();
+    const size_t place = watches_.add_two_sides();
     if (!is_numeric(left.type)) sql_.pass_to("^matched", left, fmt::format(",{}", place));
     const bool is_named = set.kind != Node::kQuery;
     const std::string item =
-        is_numeric(left.type) ? R"("^bound"(x,0))" : fmt::format(R"("^matched"(x,{}))", place);
+        is_numeric(left.type) ? R"("^bound"(x,0))" : fmt::format(R"("^matched"(x,{}))", place + 1);
     sql_.enclose(set,
                  fmt::format(R"({}with "^in{}"(x) as ({})", is_named ? "(" : "", place,
                              is_named ? "select * from " : ""),
@@ -257,6 +286,12 @@ class ComparisonChecker {
     std::vector<Node*> sides = {node.parts[0]};
     for (const Node* part : node.parts)
       if (part->kind == Node::kWhen) sides.push_back(part->parts[0]);
+    // A function would also compute the cases after the one that matches.
+    if (std::ranges::any_of(std::span(sides).subspan(1), [](const Node* side) {
+          return side->levels > 1 && side->bare().kind != Node::kField &&
+                 side->bare().kind != Node::kSign;
+        }))
+      return watch_sides(sides, 0);
     if (!needs_function(sides)) return;
     Rewriting::Pieces pieces = {has_time(sides) ? R"(case "^among_times"()" : R"(case "^among"()"};
     for (const Node* side : sides) pieces.insert(pieces.end(), {side, ","});

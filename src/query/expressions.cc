@@ -215,9 +215,8 @@ class CompiledExpressions final : public Expressions {
     Rewriting sql(tree, {});
     delimit_fields(sql);
     Rewriting checked = sql;
-    check_types(engine_, checked);
+    check_types(engine_, checked, index == 0);
     check_comparisons(engine_, checked);
-    if (index == 0) check_condition(checked, tree.root());
     if (try_as_condition(checked.text()))
       sql = std::move(checked);
     else

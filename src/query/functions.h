@@ -1,6 +1,8 @@
 // The functions that we add to SQL, and those of SQLite that we replace.
 #pragma once
 
+#include <optional>
+
 #include "query/engine.h"
 #include "query/json_text.h"
 
@@ -32,7 +34,14 @@ inline constexpr Real kYear10000Ms = 253'402'300'800'000;
 bool may_be_converted_time(const Engine& engine, sqlite3_value* value);
 /// A JSON number as an integer if it is written as one and fits, and otherwise as a real.
 Datum number_datum(Engine& engine, std::string_view digits);
-/// The number or the time that a text spells; otherwise the datum itself.
+/// For "true" and "false" in any case.
+std::optional<bool> truth_in_text(std::string_view text);
+/// Whether PostgreSQL would also take it for a truth value, as it does "yes".
+bool resembles_truth(std::string_view text);
+/// Whether SQLite's functions of times know this modifier, or this format of strftime().
+bool is_time_modifier(Engine& engine, const Datum& text);
+bool is_time_format(Engine& engine, const Datum& text);
+/// The number, the time or the truth value that a text spells; otherwise the datum itself.
 Datum by_value(Engine& engine, const Datum& datum);
 /// The milliseconds of a date or a time of day in ISO 8601; NULL for any other text.
 Datum time_in_text(Engine& engine, std::string_view text);

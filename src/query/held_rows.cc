@@ -56,6 +56,8 @@ std::optional<uint64_t> loose_hash(Engine& engine, uint64_t hash, const Datum& d
   constexpr std::string_view kSpaces = " \t\n\v\f\r";
   std::string_view text = datum.bytes.substr(0, datum.bytes.find_last_not_of(kSpaces) + 1);
   text.remove_prefix(std::min(text.find_first_not_of(kSpaces), text.size()));
+  if (const std::optional<bool> truth = truth_in_text(text))
+    return hash_integer(hash, *truth ? 1 : 0);
   if (text.size() >= 5 && is_digit(text[0]) && (text[2] == ':' || text[4] == '-'))
     if (const Datum time = time_in_text(engine, text); time.is_number())
       return loose_hash(engine, hash, time);

@@ -39,6 +39,15 @@ std::string_view document_in(Engine& engine, sqlite3_value* value) {
   return subtype == kJsonSubtype || !json_mistake(text) ? text : std::string_view();
 }
 
+// The same for a function that needs JSON. A record that is not JSON is counted instead.
+std::string_view needed_document(Engine& engine, sqlite3_value* value) {
+  const std::string_view json = document_in(engine, value);
+  if (const Datum given = datum_of(value);
+      json.empty() && given.type == Datum::kText && given.subtype != kNotJsonSubtype)
+    engine.reject("a function of JSON has given NULL for text that is not JSON", given);
+  return json;
+}
+
 std::string_view follow_path(Engine& engine, std::string_view json, const JsonPath& path) {
   for (size_t i = 0; i < path.size(); ++i) {
     const PathStep& step = path[i];
@@ -193,7 +202,7 @@ std::string_view json_type_name(std::string_view json) {
 // Paths stand at every `stride`th argument from the second on.
 void forward_json(Engine& engine, sqlite3_context* context, Engine::Arguments given,
                   std::string_view name, size_t stride) {
-  const std::string_view document = given.empty() ? "" : document_in(engine, given[0]);
+  const std::string_view document = given.empty() ? "" : needed_document(engine, given[0]);
   if (document.empty()) return;
   for (size_t i = 1; i < given.size(); i += stride)
     if (static_cast<size_t>(sqlite3_value_bytes(given[i])) > kPathSizeMax)
@@ -210,8 +219,8 @@ void forward_json(Engine& engine, sqlite3_context* context, Engine::Arguments gi
 }
 
 void patch_json(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  const std::string_view target = document_in(engine, given[0]);
-  const std::string_view patch = document_in(engine, given[1]);
+  const std::string_view target = needed_document(engine, given[0]);
+  const std::string_view patch = needed_document(engine, given[1]);
   if (target.empty() || patch.empty()) return;
   const auto members = [](std::string_view json) {
     return static_cast<uint64_t>(std::ranges::count(json, ':'));
@@ -289,7 +298,9 @@ void define_json_functions(Engine& engine) {
     give(c, as_json(e, find_argument(e, c, given, true)));
   };
   engine.define("->", 2, minify);
-  engine.define("json", 1, minify);
+  engine.define("json", 1, [](Engine& e, sqlite3_context* c, Given given) {
+    give(c, as_json(e, trimmed(needed_document(e, given[0]))));
+  });
   engine.define("->>", 2, [](Engine& e, sqlite3_context* c, Given given) {
     give(c, as_sql(e, find_argument(e, c, given, true), 0));
   });

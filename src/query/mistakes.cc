@@ -70,7 +70,37 @@ std::string_view advice_for_dialect(const Tokens& tokens, size_t i) {
   if (tokens[i].is("interval") &&
       (tokens[i + 1].kind == Token::kString || tokens[i + 1].kind == Token::kNumber))
     return "; there is no INTERVAL: times are milliseconds, and ago('1h') is an hour before now";
+  if (tokens[i].is("ilike")) return "; instead of ILIKE, write LIKE, which ignores case";
+  if (tokens[i].is("fetch") || tokens[i - 1].is("fetch"))
+    return "; instead of FETCH FIRST, write LIMIT";
+  if (tokens[i].is("on") && tokens[i - 1].is("distinct"))
+    return "; instead of DISTINCT ON, number the rows with row_number() over (partition by ...)";
+  if (tokens[i].is("from") && tokens[i - 3].is("extract"))
+    return "; instead of EXTRACT, write strftime('%H', ...)";
   return {};
+}
+
+std::string advice_for_function(std::string_view name) {
+  constexpr std::pair<std::string_view, std::string_view> kOthers[] = {
+      {"date_trunc", "time_bucket('1h', ...)"},
+      {"to_char", "strftime()"},
+      {"to_timestamp", "millis()"},
+      {"string_agg", "group_concat()"},
+      {"array_agg", "json_group_array()"},
+      {"concat", "||"},
+      {"greatest", "max()"},
+      {"least", "min()"},
+      {"left", "substr()"},
+      {"right", "substr()"},
+      {"strpos", "instr()"},
+      {"split_part", "substr() and instr()"},
+      {"char_length", "length()"},
+      {"jsonb_array_length", "json_array_length()"},
+      {"jsonb_build_object", "json_object()"},
+      {"json_build_object", "json_object()"}};
+  for (const auto& [theirs, ours] : kOthers)
+    if (equal_ignoring_case(name, theirs)) return fmt::format("; use {}", ours);
+  return "";
 }
 
 }  // namespace
@@ -138,6 +168,9 @@ Failure explained(Failure failure, const Tokens& tokens, const Edited& edited) {
     message += advice;
     return failure;
   }
+  if (constexpr std::string_view kNoFunction = "no such function: ";
+      message.starts_with(kNoFunction))
+    message += advice_for_function(message.substr(kNoFunction.size()));
   constexpr std::string_view kNoColumn = "no such column: ";
   if (!message.starts_with(kNoColumn)) return failure;
   const std::string name = message.substr(kNoColumn.size());

@@ -65,14 +65,13 @@ void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments give
   give(context, number);
 }
 
-// SQLite would make a whole decimal an integer, and ignore the places in the second argument.
-void cast_to_decimal(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+// SQLite ignores the places and the digits of a decimal, which are the further arguments.
+void fit_decimal(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const Datum both[] = {cast_operand(engine, given[0]), datum_of(given[1])};
-  // A real would round a longer integer.
-  if (both[0].type == Datum::kInteger && std::abs(real_in(both[0])) < 1e15)
-    return sqlite3_result_double(context, real_in(both[0]));
-  const bool rounds = both[0].type == Datum::kReal && both[1].is_number();
-  give(context, rounds ? engine.stock("round(?, ?)", both) : both[0]);
+  const Datum number = both[0].type == Datum::kReal ? engine.stock("round(?, ?)", both) : both[0];
+  if (std::abs(real_in(number)) >= std::pow(10, sqlite3_value_double(given[2]) - real_in(both[1])))
+    engine.reject("a number has more digits than the decimal that it is cast to", number);
+  give(context, number);
 }
 
 Datum factor_in(Engine& engine, sqlite3_value* value) {
@@ -91,14 +90,15 @@ bool can_divide(Engine& engine, const Datum& dividend, const Datum& divisor) {
   return false;
 }
 
-// The third argument says whether the operands might be fractions in other records.
+// The third argument is a Division.
 void divide_operands(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const Datum a = factor_in(engine, given[0]), b = factor_in(engine, given[1]);
   if (!can_divide(engine, a, b)) return;
-  if (a.type == Datum::kReal || b.type == Datum::kReal ||
+  const int division = sqlite3_value_int(given[2]);
+  if (a.type == Datum::kReal || b.type == Datum::kReal || division == kDividesFractions ||
       (a.integer == INT64_MIN && b.integer == -1))
     return sqlite3_result_double(context, real_in(a) / real_in(b));
-  if (sqlite3_value_int(given[2]) != 0 && a.integer % b.integer != 0)
+  if (division == kDividesEither && a.integer % b.integer != 0)
     engine.warn(
         "a division of whole numbers has dropped its remainder; multiply by 1.0 first to keep it, "
         "or cast the result to integer",
@@ -115,6 +115,15 @@ void take_remainder(Engine& engine, sqlite3_context* context, Engine::Arguments 
     if (operand.real != std::floor(operand.real))
       engine.reject("% has dropped the fraction of an operand; mod() keeps it", operand);
   give(context, engine.stock("? % ?", both));
+}
+
+// SQLite takes negative places as none.
+void round_to_places(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum both[] = {factor_in(engine, given[0]), factor_in(engine, given[1])};
+  if (!both[0].is_number() || real_in(both[1]) >= 0)
+    return give(context, engine.stock("round(?, ?)", both));
+  const Real unit = std::pow(10, std::min<Real>(std::trunc(-real_in(both[1])), 308));
+  sqlite3_result_double(context, std::round(real_in(both[0]) / unit) * unit);
 }
 
 // The first argument is an index of kPartialFunctions.
@@ -135,8 +144,9 @@ void call_partial_function(Engine& engine, sqlite3_context* context, Engine::Arg
 
 void give_truth(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const Datum datum = datum_of(given[0]);
-  if (datum.bytes == "true" || datum.bytes == "false")
-    return give(context, Datum::of(datum.bytes == "true" ? 1 : 0));
+  if (const std::optional<bool> truth = truth_in_text(datum.bytes))
+    return give(context, Datum::of(*truth ? 1 : 0));
+
   const LeadingNumber found = leading_number(engine, datum);
   if (!found.is_all) engine.reject("a condition is neither true, false nor a number", datum);
   if (datum.type != Datum::kNull) give(context, Datum::of(real_in(found.number) != 0 ? 1 : 0));
@@ -158,7 +168,8 @@ void define_number_functions(Engine& engine) {
   engine.define("^remainder", 2, take_remainder);
   engine.define("^partial", -1, call_partial_function);
   engine.define("^cast", 2, check_cast);
-  engine.define("^decimal", 2, cast_to_decimal);
+  engine.define("^decimal", 3, fit_decimal);
+  engine.define("^round", 2, round_to_places);
   engine.define("^truth", 1, give_truth);
   engine.define("try_number", 1, [](Engine& e, sqlite3_context* c, Given given) {
     if (const LeadingNumber found = leading_number(e, datum_of(given[0])); found.is_all)

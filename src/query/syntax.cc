@@ -92,6 +92,11 @@ class SyntaxReader {
       node.levels = std::max(node.levels, part->levels + (is_level ? 1 : 0));
     if (node.levels > kLevelsMax)
       stop(Errc::kTooLarge, fmt::format("an expression is more than {} levels deep", kLevelsMax));
+    const bool has_terms = node.kind == Node::kGroup || node.kind == Node::kOrder;
+    if ((has_terms && node.parts.size() > kColumnsMax) ||
+        (node.kind == Node::kSelect &&
+         std::cmp_greater(std::ranges::count(node.parts, Node::kResult, &Node::kind), kColumnsMax)))
+      stop(Errc::kTooLarge, fmt::format("a list has more than {} columns or terms", kColumnsMax));
     return &tree_.nodes_.emplace_back(std::move(node));
   }
 
@@ -338,6 +343,7 @@ class SyntaxReader {
     terms(node, Node::kGroup, "partition");
     terms(node, Node::kOrder, "order");
     if (take_any({"range", "rows", "groups"})) {
+      node.word = at_ - 1;
       take("between");
       do {
         if (!take_any({"unbounded", "current"})) node.parts.push_back(expression());

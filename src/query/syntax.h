@@ -17,6 +17,8 @@ namespace taffrail::query {
 inline constexpr int kNestingMax = 100;
 /// Of operators, each of which is an operand of the next.
 inline constexpr int kLevelsMax = 500;
+/// The results of a select, or the terms of a GROUP BY or an ORDER BY.
+inline constexpr size_t kColumnsMax = 500;
 inline constexpr std::string_view kUnknownSyntax = "this syntax is not supported";
 inline constexpr size_t kNoToken = SIZE_MAX;
 
@@ -24,6 +26,7 @@ inline constexpr size_t kNoToken = SIZE_MAX;
 enum class Type : uint8_t {
   kNull,
   kInteger,  ///< Whole by the query's own words, so that a division is meant to drop its remainder.
+  kFraction,  ///< A fraction by its own words, even if SQLite holds it as an integer.
   kNumber,
   kText,
   kTime,  ///< Text in ISO 8601.
@@ -84,7 +87,7 @@ struct Node {
     kWhen,
     kElse,
     kFilter,
-    kWindow,       ///< A kGroup for PARTITION BY, a kOrder, and the bounds of the frame.
+    kWindow,       ///< A kGroup for PARTITION BY, a kOrder, and the bounds of the frame `word`.
     kQuery,        ///< Each kCommonTable, each kSelect or kValues, a kOrder, and a kLimit.
     kCommonTable,  ///< A kName for each column, and a kQuery.
     kName,

@@ -126,12 +126,23 @@ void spell_time(Engine& engine, sqlite3_context* context, Engine::Arguments give
   is_time ? write_time(engine, context, given) : give(context, datum);
 }
 
-// For a modifier that is computed, so that adapt_time() has run regardless of it.
+// For a modifier that is unknown or computed. adapt_time() has run regardless of it.
 void check_modifier(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   sqlite3_result_value(context, given[0]);
   const std::string word = lower_case(text_of(given[0]).substr(0, 10));
   if (word == "unixepoch" || word == "julianday" || word == "auto")
     engine.warn("a modifier that names a unit works only as a literal", Datum::text(word));
+  else if (const Datum text = datum_of(given[0]); !is_time_modifier(engine, text))
+    engine.reject(
+        "a function of times has given NULL for an unknown modifier; they are like '-7 days' and "
+        "'start of month'",
+        text);
+}
+
+void check_time_format(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  sqlite3_result_value(context, given[0]);
+  if (const Datum text = datum_of(given[0]); !is_time_format(engine, text))
+    engine.reject("strftime() has given NULL for a format that it does not know", text);
 }
 
 // For a time of SQL's own that becomes a part of a result (carrying.h).
@@ -176,6 +187,17 @@ bool may_be_converted_time(const Engine& engine, sqlite3_value* value) {
          (size >= kOneDayMs && size < kYear10000Ms);
 }
 
+bool is_time_modifier(Engine& engine, const Datum& text) {
+  return text.type == Datum::kNull || equal_ignoring_case(text.bytes, "localtime") ||
+         equal_ignoring_case(text.bytes, "utc") ||
+         engine.stock("julianday('2000-01-01', ?)", {&text, 1}).is_number();
+}
+
+bool is_time_format(Engine& engine, const Datum& text) {
+  return text.bytes.empty() ||
+         engine.stock("strftime(?, '2000-01-01')", {&text, 1}).type != Datum::kNull;
+}
+
 Datum time_in_text(Engine& engine, std::string_view text) {
   using schema::Notation;
   if (text.size() < 5 || text.size() > 40) return {};
@@ -196,6 +218,7 @@ void define_time_functions(Engine& engine) {
   engine.define("^spelt_time", 1, spell_time);
   engine.define("^seconds", 1, check_seconds);
   engine.define("^modifier", 1, check_modifier);
+  engine.define("^time_format", 1, check_time_format);
   engine.define("^instant", 1, label_instant, /*is_deterministic=*/false);
   engine.define("^text", 1, check_text_operand);
   engine.define("^uncarried", 1, check_uncarried);

@@ -79,6 +79,7 @@ Tokens::Tokens(std::string_view sql) : sql_(sql) {
   struct Level {
     size_t opened_at;
     bool is_in_from;
+    bool has_select = false;
   };
   std::vector<Level> levels = {{0, false}};
   bool expects_table = false;
@@ -99,7 +100,9 @@ Tokens::Tokens(std::string_view sql) : sql_(sql) {
     if (expects_table && !begins_query && token.kind != Token::kSymbol &&
         token.kind != Token::kUnclosed)
       token.kind = Token::kTable;
-    const bool is_from = token.is("from") && !(*this)[index - 1].is("distinct");
+    if (token.is("select")) levels.back().has_select = true;
+    const bool is_from =
+        token.is("from") && levels.back().has_select && !(*this)[index - 1].is("distinct");
     if (token.is("(")) {
       levels.push_back({index, expects_table});
     } else {

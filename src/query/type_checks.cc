@@ -9,6 +9,8 @@
 
 #include "base/text/numbers.h"
 #include "base/text/times.h"
+#include "query/doubts.h"
+#include "query/functions.h"
 #include "query/typing.h"
 
 namespace taffrail::query {
@@ -18,12 +20,11 @@ class TypeChecker {
  public:
   TypeChecker(Engine& engine, Rewriting& sql) : engine_(engine), sql_(sql), tree_(sql.tree()) {}
 
-  void run() {
+  void run(bool is_condition) {
+    if (is_condition) add_tested(tree_.root());
     for (const Node& node : tree_.nodes()) survey(node);
-    for (const Node& node : tree_.nodes()) {
-      check_binding(node);
-      check(node);
-    }
+    for (const Node& node : tree_.nodes()) check(node);
+    if (is_condition) check_condition(tree_.root());
   }
 
  private:
@@ -46,6 +47,62 @@ class TypeChecker {
       truncated_.insert(&node.parts[*time]->bare());
     if (node.kind == Node::kCast && node.type == Type::kInteger)
       truncated_.insert(&node.parts[0]->bare());
+    if (!node.is_expression() && node.kind != Node::kResult && node.kind != Node::kElse &&
+        !node.parts.empty())
+      add_tested(*node.parts[0]);
+  }
+
+  void add_tested(const Node& condition) {
+    const Node& node = condition.bare();
+    if (node.kind != Node::kLogic && node.kind != Node::kNot) return;
+    tested_.insert(&node);
+    for (const Node* part : node.parts) add_tested(*part);
+  }
+
+  static bool contains(const Node& node, std::initializer_list<Node::Kind> kinds) {
+    return std::ranges::count(kinds, node.kind) > 0 ||
+           std::ranges::any_of(node.parts,
+                               [&](const Node* part) { return contains(*part, kinds); });
+  }
+
+  // Unless it only tests the result, SQLite computes the second operand also if the first has
+  // decided. It could then report a division by zero that the first is there to prevent.
+  void guard_operand(const Node& node) {
+    constexpr int kGuardedLevelsMax = 10;
+    const Node *first = node.parts[0], *second = node.parts[1];
+    if (tested_.contains(&node) || node.levels > kGuardedLevelsMax ||
+        contains(*second, {Node::kLogic, Node::kQuery}) ||
+        !contains(*second,
+                  {Node::kArithmetic, Node::kCast, Node::kOrdering, Node::kBetween, Node::kCall}))
+      return;
+    const bool is_and = tree_.word_of(node).is("and");
+    sql_.replace(node, {"case not(", first,
+                        is_and ? ") when 1 then 0 when 0 then not not("
+                               : ") when 0 then 1 when 1 then not not(",
+                        second, is_and ? ") else null and(" : ") else null or(", second, ") end"});
+  }
+
+  void check_frame(const Node& window) {
+    const Node* order = window.part(Node::kOrder);
+    if (order != nullptr && tree_.word_of(window).is("range") && window.parts.back() != order)
+      check_factors(order->parts);
+  }
+
+  void check_format(Nodes given) {
+    if (given[0]->bare().kind != Node::kString) return;
+    const std::string format = tree_.word_of(given[0]->bare()).unquoted();
+    size_t next = 1;
+    for (size_t at = 0; (at = format.find('%', at)) != std::string::npos; ++at) {
+      const size_t letter =
+          std::min(format.find_first_not_of("0123456789.,+-#!*l ", at + 1), format.size() - 1);
+      next += static_cast<size_t>(std::count(&format[at], &format[letter], '*'));
+      const char kind = format[at = letter];
+      if (!std::string_view("diuxXofeEgGszcqQwrnp%").contains(kind))
+        engine_.warn("printf() ends its result at a conversion that it does not know");
+      if (next < given.size() && std::string_view("diuxXofeEgG").contains(kind))
+        check_factors(given.subspan(next, 1));
+      next += kind == '%' ? 0 : 1;
+    }
   }
 
   void check(const Node& node) {
@@ -66,38 +123,34 @@ class TypeChecker {
       case Node::kCall:
         return check_call(node);
       case Node::kIs:
-        if (is_truth_value(tree_, *node.parts[1])) check_condition(sql_, *node.parts[0]);
+        if (is_truth_value(tree_, *node.parts[1])) check_condition(*node.parts[0]);
         return;
       case Node::kCase:
         for (const Node* part : node.parts)
           if (part->kind == Node::kWhen && node.arguments().empty())
-            check_condition(sql_, *part->parts[0]);
+            check_condition(*part->parts[0]);
         return;
-      case Node::kNot:
       case Node::kLogic:
+        guard_operand(node);
+        [[fallthrough]];
+      case Node::kNot:
+
       case Node::kOn:
       case Node::kWhere:
       case Node::kHaving:
       case Node::kFilter:
-        for (const Node* part : node.parts) check_condition(sql_, *part);
+        for (const Node* part : node.parts) check_condition(*part);
         return;
-      case Node::kQuery:
-        return check_query(node);
+      case Node::kWindow:
+        return check_frame(node);
+
       default:
         return;
     }
   }
 
-  // Pairs of operators of which the other one binds more tightly in PostgreSQL.
-  void check_binding(const Node& node) {
-    if (node.kind == Node::kArithmetic && node.part(Node::kConcatenation) != nullptr)
-      engine_.warn("|| binds more tightly than arithmetic, unlike in PostgreSQL; add parentheses");
-    if (node.kind < Node::kEquality || node.kind > Node::kLike) return;
-    const Node::Kind left = node.parts[0]->kind;
-    if (node.kind >= Node::kBetween ? left >= Node::kOrdering && left <= Node::kIs
-                                    : node.kind == Node::kEquality && left == Node::kIs)
-      engine_.warn(
-          "comparisons are taken from left to right, unlike in PostgreSQL; add parentheses");
+  void check_condition(const Node& condition) {
+    if (!is_numeric(condition.type)) sql_.pass_to("^truth", condition);
   }
 
   void check_factors(Nodes operands) {
@@ -112,11 +165,13 @@ class TypeChecker {
     const bool is_never_zero =
         divisor->bare().kind == Node::kNumber &&
         parse_number<Real>(tree_.word_of(divisor->bare()).text).value_or(0) != 0;
-    if (is_never_zero && (is_whole || (!is_remainder && divisor->type == Type::kNumber)))
+    if (is_never_zero && (is_whole || (!is_remainder && divisor->type == Type::kFraction)))
       return check_factors(node.parts);
     if (is_remainder) return sql_.call(node, "^remainder", {dividend, divisor});
-    sql_.call(node, "^divide",
-              {dividend, divisor, is_whole || truncated_.contains(&node) ? "0" : "1"});
+    const Division division = node.type == Type::kFraction             ? kDividesFractions
+                              : is_whole || truncated_.contains(&node) ? kDividesIntegers
+                                                                       : kDividesEither;
+    sql_.call(node, "^divide", {dividend, divisor, std::to_string(division)});
   }
 
   // A field could be a declared time.
@@ -135,14 +190,16 @@ class TypeChecker {
 
   void check_cast(const Node& node) {
     const Node& operand = *node.parts[0];
-    const auto [kind, size] = target_of(tree_, node);
+    const auto [kind, size, digits] = target_of(tree_, node);
+    // The cast itself stays, because SQLite chooses an index by its type.
     if (kind == CastTarget::kText || kind == CastTarget::kBytes) {
-      if (size) sql_.enclose(node, "substr(", {fmt::format(",1,{})", *size)});
-      return check_text(operand);
+      check_text(operand);
+      if (size) sql_.enclose(operand, "substr(cast(", {fmt::format(" as text),1,{})", *size)});
+      return;
     }
-    if (kind == CastTarget::kBoolean) return sql_.call(node, "^truth", {&operand});
-    if (kind == CastTarget::kDecimal)
-      return sql_.call(node, "^decimal", {&operand, size ? std::to_string(*size) : "null"});
+    if (kind == CastTarget::kBoolean) return sql_.pass_to("^truth", operand);
+    if (digits)
+      return sql_.pass_to("^decimal", operand, fmt::format(",{},{}", size.value_or(0), *digits));
     if (kind == CastTarget::kTime)
       engine_.warn(
           "a cast to a date or a time only gives a number; write date(...) or millis(...)");
@@ -165,97 +222,53 @@ class TypeChecker {
             node, {"abs", "round", "floor", "ceil", "ceiling", "trunc", "sign", "sin", "cos", "tan",
                    "atan", "atan2", "sinh", "cosh", "tanh", "asinh", "degrees", "radians", "char"}))
       check_factors(given);
+    if (tree_.is_call(node, {"round"}) && given.size() == 2 &&
+        given[1]->bare().kind != Node::kNumber)
+      sql_.call(node, "^round", {given[0], given[1]});
+    if (tree_.is_call(node, {"printf", "format"})) check_format(given);
+    if (tree_.is_call(node, {"strftime"}) && !is_literal(*given[0], is_time_format))
+      sql_.pass_to("^time_format", *given[0]);
     if (tree_.is_call(node, {"substr", "substring"})) check_factors(given.subspan(1));
     if (tree_.is_call(node, {"substr", "substring", "instr", "replace", "length", "trim", "ltrim",
                              "rtrim", "lower", "upper"}))
       check_text(*given[0]);
-    if (tree_.is_call(node, {"iif"})) check_condition(sql_, *given[0]);
+    if (tree_.is_call(node, {"iif"})) check_condition(*given[0]);
     if (const std::optional<size_t> time = time_argument_of(node)) check_time(given.subspan(*time));
+  }
+
+  bool is_literal(const Node& node, bool (*suits)(Engine&, const Datum&)) {
+    return node.bare().kind == Node::kString &&
+           suits(engine_, Datum::text(tree_.word_of(node.bare()).unquoted()));
   }
 
   void check_time(Nodes given) {
     const Node& time = *given[0];
-    if (time.bare().kind == Node::kNumber) return;
-    const Node* modifier = given.size() > 1 ? &given[1]->bare() : nullptr;
-    const bool is_literal = modifier == nullptr || modifier->kind == Node::kString;
-    const std::string unit = modifier != nullptr && is_literal ? tree_.name_of(*modifier) : "";
+    const bool has_word = given.size() > 1 && given[1]->bare().kind == Node::kString;
+    const std::string unit = has_word ? tree_.name_of(given[1]->bare()) : "";
+    const bool has_unit = unit == "unixepoch" || unit == "auto" || unit == "julianday";
+    for (const Node* modifier : given.subspan(has_unit ? 2 : 1))
+      if (!is_literal(*modifier, is_time_modifier)) sql_.pass_to("^modifier", *modifier);
+    const bool is_number = time.bare().kind == Node::kNumber;
+    if (is_number && parse_number<Real>(tree_.word_of(time.bare()).text) < kOneDayMs) return;
     if (unit == "unixepoch")
       sql_.pass_to("^seconds", time);
-    else if (unit != "auto" && unit != "julianday")
+    else if (!has_unit)
       sql_.pass_to("^time", time, has_julian_days_ ? ",1" : ",0");
-    if (!is_literal) sql_.pass_to("^modifier", *given[1]);
-  }
-
-  void check_query(const Node& node) {
-    bool follows_other = false;
-    for (const Node* arm : node.parts) {
-      if (arm->kind != Node::kSelect && arm->kind != Node::kValues) continue;
-      if (tree_.word_of(*arm).is("intersect") && follows_other)
-        engine_.warn("INTERSECT is taken from left to right, unlike in PostgreSQL; use a subquery");
-      follows_other = follows_other || tree_.word_of(*arm).is_any({"union", "except"});
-      if (arm->kind == Node::kSelect)
-        check_grouping(*arm, arm->columns == node.columns ? node.part(Node::kOrder) : nullptr);
-    }
-  }
-
-  struct Grouping {
-    const Node& select;
-    std::vector<const Node*> terms = {};
-    bool aggregates = false;
-    bool picks_row = false;  ///< By min() or max(), whose row SQLite takes the other columns from.
-    bool has_loose_column = false;
-  };
-
-  void find_loose_columns(const Node& node, Grouping& grouping) const {
-    if (node.kind == Node::kQuery) return;
-    if (node.is_aggregate) {
-      grouping.aggregates = true;
-      grouping.picks_row = grouping.picks_row || tree_.is_call(node, {"min", "max"});
-      return;
-    }
-    const auto is_node = [&](const Node* term) { return is_same_expression(tree_, *term, node); };
-    if (node.is_expression() && std::ranges::any_of(grouping.terms, is_node)) return;
-    if (node.kind == Node::kColumn && std::ranges::count(grouping.select.parts, node.table) > 0)
-      grouping.has_loose_column = true;
-    for (const Node* part : node.parts) find_loose_columns(*part, grouping);
-  }
-
-  void check_grouping(const Node& select, const Node* order) {
-    Grouping grouping{select};
-    const Node* group = select.part(Node::kGroup);
-    for (size_t i = 0; group != nullptr && i < group->parts.size(); ++i) {
-      const Node& term = group->parts[i]->without_collation();
-      const bool is_result = term.attribute != nullptr && term.table == nullptr;
-      // A position may stand for a column that * has given.
-      if (is_result && select.part(Node::kStar) != nullptr) return;
-      const Node* result = is_result ? term.attribute->expression : nullptr;
-      grouping.terms.push_back(result != nullptr ? &result->without_collation() : &term);
-    }
-    for (const Node* part : select.parts)
-      if (part->kind == Node::kResult || part->kind == Node::kHaving)
-        find_loose_columns(*part, grouping);
-    if (order != nullptr) find_loose_columns(*order, grouping);
-    if (select.part(Node::kStar) != nullptr && grouping.terms.size() < select.columns.size() - 1)
-      grouping.has_loose_column = true;
-    if ((group != nullptr || grouping.aggregates) && grouping.has_loose_column &&
-        !grouping.picks_row)
-      engine_.warn(
-          "a column that is neither grouped nor aggregated comes from any row of its group");
   }
 
   Engine& engine_;
   Rewriting& sql_;
   const Tree& tree_;
   bool has_julian_days_ = false;
+  std::set<const Node*> tested_;     ///< The logic of which only the truth is tested.
   std::set<const Node*> truncated_;  ///< The expressions whose fractions nobody needs.
 };
 
 }  // namespace
 
-void check_types(Engine& engine, Rewriting& sql) { TypeChecker(engine, sql).run(); }
-
-void check_condition(Rewriting& sql, const Node& condition) {
-  if (!is_numeric(condition.type)) sql.pass_to("^truth", condition);
+void check_types(Engine& engine, Rewriting& sql, bool is_condition) {
+  report_doubts(engine, sql.tree());
+  TypeChecker(engine, sql).run(is_condition);
 }
 
 }  // namespace taffrail::query

@@ -18,7 +18,8 @@ namespace {
 Type common_type(Type a, Type b) {
   if (a == b || b == Type::kNull) return a;
   if (a == Type::kNull) return b;
-  if (is_numeric(a) && is_numeric(b)) return Type::kNumber;
+  if (is_numeric(a) && is_numeric(b))
+    return a == Type::kFraction || b == Type::kFraction ? Type::kFraction : Type::kNumber;
   return is_textual(a) && is_textual(b) ? Type::kText : Type::kAny;
 }
 
@@ -102,9 +103,9 @@ class Typist {
   /// Nothing if its columns are not known yet.
   using Relation = std::optional<Attributes>;
 
-  bool has_room() { return ++count_ <= kAttributesMax; }
+  bool has_room(size_t name_size = 0) { return (count_ += 1 + name_size / 64) <= kAttributesMax; }
   const Attribute* add(Attribute attribute) {
-    ++count_;
+    has_room(attribute.name.size());
     return &tree_.attributes.emplace_back(std::move(attribute));
   }
   std::string name_at(size_t token) const { return lower_case(tokens_[token].unquoted()); }
@@ -168,11 +169,17 @@ class Typist {
     return type;
   }
   static Type arithmetic_on(std::span<Node* const> nodes) {
+    if (std::ranges::count(nodes, Type::kFraction, &Node::type) > 0) return Type::kFraction;
     return common_type_of(nodes) <= Type::kInteger ? Type::kInteger : Type::kNumber;
   }
 
   Type type_of_call(const Node& node) const {
     const std::span<Node* const> given = node.arguments();
+    const Type first = given.empty() ? Type::kAny : given[0]->type;
+    if (first == Type::kFraction &&
+        tree_.is_call(node, {"sum", "floor", "ceil", "ceiling", "trunc"}))
+      return first;
+    if (first == Type::kBytes && tree_.is_call(node, {"substr", "substring"})) return first;
     if (const std::optional<Type> type = fixed_result_of(tree_.name_of(node))) return *type;
     if (given.empty()) return Type::kAny;
     if (tree_.is_call(node, {"abs"})) return arithmetic_on(given);
@@ -189,6 +196,7 @@ class Typist {
     const CastTarget::Kind kind = target_of(tree_, node).kind;
     if (kind == CastTarget::kInteger) return Type::kInteger;
     if (kind == CastTarget::kBytes) return Type::kBytes;
+    if (kind == CastTarget::kDecimal || kind == CastTarget::kReal) return Type::kFraction;
     return kind == CastTarget::kText ? Type::kText : Type::kNumber;
   }
 
@@ -199,7 +207,7 @@ class Typist {
         return Type::kNull;
       case Node::kNumber:
         return parse_number(word.text) || lower_case(word.text).starts_with("0x") ? Type::kInteger
-                                                                                  : Type::kNumber;
+                                                                                  : Type::kFraction;
       case Node::kString:
         return parse_date_time(word.unquoted()) ? Type::kTime : Type::kText;
       case Node::kBlob:
@@ -252,7 +260,7 @@ class Typist {
     table.columns.clear();
     table.is_topic = *columns == topic_;
     for (const Attribute* column : *columns) {
-      if (!has_room()) return;
+      if (!has_room(qualifier.size() + column->name.size())) return;
       const bool is_starred = column->topic_column <= kHeadersColumn;
       const NameScope::Entry entry{column, &table};
       const auto [known, is_new] = scope.names.try_emplace({"", column->name}, entry);
@@ -465,7 +473,8 @@ CastTarget target_of(const Tree& tree, const Node& cast) {
     return {CastTarget::kReal};
   if (name.starts_with("dec") || name.starts_with("num"))
     return {CastTarget::kDecimal,
-            sizes.empty() ? std::nullopt : std::optional(sizes.size() == 1 ? 0 : sizes[1])};
+            sizes.empty() ? std::nullopt : std::optional(sizes.size() == 1 ? 0 : sizes[1]),
+            sizes.empty() ? std::nullopt : std::optional(sizes[0])};
   if (name.starts_with("bool")) return {CastTarget::kBoolean};
   return {name.starts_with("date") || name.starts_with("time") ? CastTarget::kTime
                                                                : CastTarget::kUnknown};
@@ -473,14 +482,14 @@ CastTarget target_of(const Tree& tree, const Node& cast) {
 
 bool is_same_expression(const Tree& tree, const Node& first, const Node& second) {
   const Node &a = first.bare(), &b = second.bare();
-  if (a.kind != b.kind || a.is_negated != b.is_negated || a.is_distinct != b.is_distinct ||
-      a.parts.size() != b.parts.size())
+  if (a.kind != b.kind || a.levels != b.levels || a.is_negated != b.is_negated ||
+      a.is_distinct != b.is_distinct || a.parts.size() != b.parts.size())
     return false;
   if (a.kind == Node::kColumn && a.attribute != nullptr)
     return a.attribute == b.attribute && a.table == b.table;
   if (a.kind == Node::kString || a.kind == Node::kBlob || a.kind == Node::kQuery)
     return tree.text_of(a) == tree.text_of(b);
-  return tree.name_of(a) == tree.name_of(b) &&
+  return equal_ignoring_case(tree.word_of(a).text, tree.word_of(b).text) &&
          std::ranges::equal(a.parts, b.parts, [&](const Node* x, const Node* y) {
            return is_same_expression(tree, *x, *y);
          });

@@ -7,7 +7,8 @@
 
 namespace taffrail::query {
 
-/// Over all tables and subqueries of a statement, since `*` can multiply them.
+/// Over all tables and subqueries of a statement, since `*` can multiply them. A long name counts
+/// as several.
 inline constexpr size_t kAttributesMax = 100'000;
 
 /// An expression sees the table `record`. What has no known name is of any type, and SQLite reports
@@ -18,7 +19,8 @@ Answer<> assign_types(Tree& tree);
 struct CastTarget {
   enum Kind : uint8_t { kInteger, kReal, kDecimal, kBoolean, kText, kBytes, kTime, kUnknown };
   Kind kind = kUnknown;
-  std::optional<int> size = {};  ///< The places of a decimal, or the characters of a text.
+  std::optional<int> size = {};    ///< The places of a decimal, or the characters of a text.
+  std::optional<int> digits = {};  ///< Those of a decimal, with its places.
 };
 CastTarget target_of(const Tree& tree, const Node& cast);
 

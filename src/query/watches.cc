@@ -6,13 +6,14 @@
 #include <utility>
 
 #include "query/comparisons.h"
+#include "query/functions.h"
 
 namespace taffrail::query {
 
 bool has_one_spelling(const Tree& tree, const Node& node) {
   if (node.without_collation().kind != Node::kString) return false;
   const std::string text = tree.word_of(node.without_collation()).unquoted();
-  if (text == "true" || text == "false" || text.ends_with("Infinity")) return false;
+  if (truth_in_text(text) || resembles_truth(text) || text.ends_with("Infinity")) return false;
   return text.find_first_of("0123456789") == std::string::npos ||
          text.find_first_not_of("0123456789+-.,eE:TZtz \t\r\n") != std::string::npos;
 }
@@ -39,10 +40,15 @@ uint8_t Watches::sighting_of(Operand operand) const {
 void Watches::add(const std::vector<Operand>& operands, uint8_t flags) {
   const size_t place = places_.size();
   places_.push_back({place, flags});
+  const bool has_number = std::ranges::any_of(
+      operands, [this](Operand operand) { return sighting_of(operand) == kSawNumber; });
   for (std::vector<Operand> pending = operands; !pending.empty();) {
     const Operand operand = pending.back();
     pending.pop_back();
-    const uint8_t promised = sighting_of(operand);
+    // Text beside a number is watched too, so that a record can be blamed.
+    const bool is_blamed =
+        has_number && std::holds_alternative<const Node*>(operand) && !is_numeric(type_of(operand));
+    const uint8_t promised = is_blamed ? 0 : sighting_of(operand);
     places_[place].seen |= promised;
     if (promised != 0 || type_of(operand) == Type::kNull) continue;
     if (const auto [known, is_new] = known_.try_emplace(operand, place); !is_new) {
@@ -59,9 +65,10 @@ void Watches::add(const std::vector<Operand>& operands, uint8_t flags) {
   }
 }
 
-size_t Watches::add_separate_place() {
-  engine_.sightings.push_back(0);
-  return engine_.sightings.size() - 1;
+size_t Watches::add_two_sides() {
+  const size_t first = (engine_.sightings.size() + 1) / 2 * 2;
+  engine_.sightings.resize(first + 2);
+  return first;
 }
 
 void Watches::finish() {

@@ -26,8 +26,8 @@ class Watches {
 
   /// The values of all operands meet at one place. `flags` is 0 or kIsSorted.
   void add(const std::vector<Operand>& operands, uint8_t flags = 0);
-  /// An index of Engine::sightings that no operand shares.
-  size_t add_separate_place();
+  /// The first of two indexes of Engine::sightings, for the sides of a comparison. It is even.
+  size_t add_two_sides();
   /// Makes the changes to the text.
   void finish();
 

@@ -42,7 +42,8 @@ TEST(Transform, ChangesOnlyWhatItsExpressionsName) {
 TEST(Transform, FailsARecordAtWhichAnExpressionGoesWrong) {
   const client::ConsumedRecord input{Offset(0), 0, "k", R"({"a":"x","b":"y","n":0})", {}};
   for (const char* text : {"cast(value->>'a' as real)", "value->>'a' + 1", "1 / value->>'n'",
-                           "iso_time(value->>'a')", "value->>'a' > 1", "max(value->>'a', 1)"})
+                           "iso_time(value->>'a')", "value->>'a' > 1", "max(value->>'a', 1)",
+                           "max(key, 1)", "json(value->>'a')", "date(timestamp + 1e12, '1 week')"})
     for (const pipe::Shape& shape : {pipe::Shape{.where = text}, {.key = text}, {.value = text}})
       EXPECT_EQ(transformed(shape, input).value().kind, pipe::Outcome::kFailed) << text;
   EXPECT_THAT(transformed({.value = "value->>'b' * 2"}, input).value().reason,

@@ -63,6 +63,16 @@ TEST(Spellings, ANumberAndItsTextAreEqualInEverySpelling) {
   expect_quiet_answers(
       {{"select t.offset from t join u on t.value->>'customer' = u.value->>'id'", "0"},
        {"select t.offset from t join u on t.value->>'due' = u.value->>'due'", "0"},
+       {"select count(*) from u join (select cast(7 as numeric) n group by 1) on key = n", "1"},
+       {"select count(*) from t join (select j.value v from json_each('[7.0,8]') j) on key = v",
+        "2"},
+       {"select count(*) from (select key k from t group by 1), json_each('[7.0,8]') j where k = "
+        "j.value",
+        "2"},
+       {R"(select 'x' in (select value from json_each('[5,"007"]')) from t)", "0;0"},
+       {R"(select key in (select value from json_each('[5,"007"]')) from t)", "0;0"},
+       {"select offset <> 0 and 10 / offset > 1, offset = 0 or 1 / offset from t", "0,1;1,1"},
+       {"select case offset when 0 then 'a' when 1 / offset then 'b' end from t", R"("a";"b")"},
        {"select value->>'status' as s from t where s = 200", R"("200")"},
        {"select count(*) from (select value->>'status' s from t) where s between 1 and 300", "1"},
        {"select offset from t where value->>'status' in (200" + many + ")", "0"},
@@ -77,6 +87,9 @@ TEST(Spellings, ADeclaredFractionStaysOne) {
        {"select cast(count(*) filter (where offset = 0) as numeric) / count(*) from t", "0.5"},
        {"select cast(9007199254740993 as numeric), cast('1e3' as integer)",
         "9007199254740993,1000"},
+       {"select cast('7' as numeric), sum(x) / 2 from (select cast(7 as decimal(9, 0)) x)",
+        "7,3.5"},
+       {"select round(1250, -2), datetime(1700000000000)", R"(1300.0,"2023-11-14 22:13:20")"},
        {"select 7 / 2, cast(value->>'amount' / 8 as integer) from t", "3,12;3,3"}});
   QueryWorld w;
   w.schemas[1] = schema::parse(schema::Type::kProtobuf, R"(syntax = "proto3";
@@ -133,6 +146,20 @@ TEST(Spellings, WhatPostgresqlWouldAnswerOtherwiseIsReported) {
       {"select value->>'status' > '30' from t", "sorted as text"},
       {"select value->'first' = 'A' from t", "has its quotes"},
       {"select raw_key = '7' from t", "bytes equal no text"},
+      {"select date(0 + 1e12, '+1 dya')", "unknown modifier"},
+      {"select strftime('%y', 1e12)", "a format"},
+      {"select json(value->>'first') from t", "not JSON"},
+      {"select printf('%s %.2f', 1, value->>'first') from t", "not a number"},
+      {"select value->>'due' > 'Jan 1 2027' from t", "not ISO 8601"},
+      {"select value->>'due' = '2001-1-1' from t", "not in ISO 8601"},
+      {"select value->>'due' = 2001-01-01 from t", "a subtraction"},
+      {"select count(*) over (order by value->>'due' range 9 preceding) from t", "not a number"},
+      {"select cast(12 as decimal(3, 2))", "more digits"},
+      {"select 1 in ((select offset from t))", "the first row"},
+      {"select 1 < offset < 9 from t", "add parentheses"},
+      {"select 1 between 0 and 2 <= 1", "add parentheses"},
+      {"select offset = 1 or 2 from t", "counts as true"},
+      {"select 1 from t order by 'offset'", "no single quotes"},
       {"select 1 || 2 + 3", "add parentheses"},
       {"select 1 = 1 in (0)", "add parentheses"},
       {"select 1 union select 2 intersect select 2", "INTERSECT"},
@@ -146,7 +173,7 @@ TEST(Spellings, WhatPostgresqlWouldAnswerOtherwiseIsReported) {
   });
 }
 
-TEST(Spellings, WhatIsTooDeepIsRefusedWithItsLimit) {
+TEST(Spellings, ARefusalNamesItsLimitOrAnotherWay) {
   const auto times = [](std::string_view text, int count) {
     std::string all;
     for (int i = 0; i < count; ++i) all += text;
@@ -155,6 +182,12 @@ TEST(Spellings, WhatIsTooDeepIsRefusedWithItsLimit) {
   const Answers answers = {
       {"select " + times("(", 60'000), "nested more than 100 deep"},
       {"select " + times("- ", 60'000) + "1", "nested more than 100 deep"},
+      {"with u as (select 1" + times(",1", 600) + ") select 1", "more than 500 columns"},
+      {"with t as (select 1 " + times("n", 9000) + "), u as (select *" + times(",*", 200) +
+           " from t), v as (select *" + times(",*", 200) + " from u) select 1",
+       "columns in all"},
+      {"select extract(hour from value->>'due') from t", "strftime("},
+      {"select date_trunc('hour', timestamp) from t", "time_bucket("},
       {"select 1" + times("+1", 60'000), "more than 500 levels"},
       {"select " + times("abs(", 40) + "1" + times(")", 40), "30 calls"},
       {"select " + times("(", 90) + "1" + times(")", 90) + times("+1", 490), "491"},

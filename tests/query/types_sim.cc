@@ -152,17 +152,18 @@ TEST(Types, AFieldIsComparedByValueOrWithAWarning) {
     w.create(task, "t");
     w.write(task, "t", {{{}, value}});
     for (const std::string holds :
-         {"value->>'p' = 80", "'39.81' = t.value->>'n'", "value->'n' = 39.81",
-          "value->>'p' != '80.0'", "value->>'p' in ('x', 80)", "value->>'p' not in (8)",
-          "value->>'t' < '2024-03-01 10:00'", "value->>'t' = '2024-03-01 08:30'",
-          "max(value->>'n') > 0", "date(value->>'day', '+' || 1 || ' day') = '2004-03-02'"})
+         {"value->>'p' = 80", "value->>'ok' = 'True'", "'39.81' = t.value->>'n'",
+          "value->'n' = 39.81", "value->>'p' != '80.0'", "value->>'p' in ('x', 80)",
+          "value->>'p' not in (8)", "value->>'t' < '2024-03-01 10:00'",
+          "value->>'t' = '2024-03-01 08:30'", "max(value->>'n') > 0",
+          "date(value->>'day', '+' || 1 || ' day') = '2004-03-02'"})
       EXPECT_EQ(with_warnings(w, task, "select " + holds + " from t"), "1") << holds;
     EXPECT_EQ(
         w.ask(task,
               "select json_set(json_array(value->>'at' + 0), '$[1]', value->>'at' + 1) from t"),
         "[1709289000123.457,1709289000124.457]");
     const std::pair<std::string, const char*> cases[] = {
-        {"value->>'ok' = 'true' from t", "omit the quotes"},
+        {"value->>'ok' = 'yes' from t", "without quotes"},
         {"max(value->>'p') from t", "sorted as text"},
         {"1 from t order by key, value->>'p' desc", "sorted as text"},
         {"key, value->>'p' from t order by 2", "sorted as text"},
@@ -202,7 +203,7 @@ TEST(Types, WhatCannotBeUsedIsReported) {
   w.run([&](Task& task) {
     const std::pair<std::string, const char*> cases[] = {
         {"cast('' as real)", "null | a cast"},
-        {"cast('12,5' as decimal(4, 1))", "12.0 | a cast"},
+        {"cast('12,5' as decimal(4, 1))", "12 | a cast"},
         {"2 * 'n/a'", "0 | arithmetic"},
         {"1 = '[\"1,5\"]'->>0 + 0", "1 | arithmetic"},
         {"date(1790000000000 / 1000)", "\"1970-01-21\" | a time falls"},

@@ -177,10 +177,11 @@ class QueryDrawer:
                 f"({{0}}) {no}in (select {{1}} from {{2}} where {{3}})",
                 f"({{0}}, 1) {no}in (select {{1}}, 1 from {{2}} where {{3}})",
                 f"{no}exists (select 1 from {{2}} where ({{0}}) = ({{1}}) and ({{3}}))",
-                "({0}) >= (select max({1}) from {2} where {3})",
+                "({0}) >= (select max({4}) from {2} where {3})",
             )
         )
-        test = filled(template, own, other, inner, self.over(b, b).truth(0))
+        pool = self.over(b, b)
+        test = filled(template, own, other, inner, pool.truth(0), pool.any(other.kind, 1))
         return filled("select {} from {} where {}", number, outer, test), [number], False
 
     def compound(self) -> tuple[Text, list[Expression], bool]:

@@ -32,6 +32,22 @@ TEST(Produce, CountsWhatGotThereAndNamesTheLineThatDidNot) {
   EXPECT_EQ(t.ok({"consume", "w", "-e"}), lines(1, 20));
 }
 
+TEST(Produce, SendsTheRowsOfAFileOrNotesWhatItHasSentInstead) {
+  Terminal t(1);
+  EXPECT_THAT(t.type({"topic", "create", "w", "-p", "1", "-C", "retention.ms=7"}).error,
+              HasSubstr("retention.ms=7 means 7 milliseconds; for days, write 7d"));
+  t.ok({"topic", "create", "s", "-p", "1"});
+  t.host.files["s.csv"] = "item;total\ntea;9\npot;80\n";
+  t.host.files["bad.csv"] = "item,total\ntea,9\npot\n";
+  EXPECT_THAT(t.type({"produce", "s", "--rows", "bad.csv"}).error, HasSubstr("line 3"));
+  t.ok({"produce", "s", "--rows", "s.csv", "--key-field", "item"});
+  EXPECT_EQ(t.ok({"consume", "s", "-e", "-f", "%k %v,"}),
+            R"(tea {"item":"tea","total":9},pot {"item":"pot","total":80},)");
+  EXPECT_THAT(t.type({"produce", "s", "s.csv"}).error, HasSubstr("--rows FILE"));
+  EXPECT_THAT(t.type({"produce", "s"}, "[\n1\n]\n").error, HasSubstr("--rows -"));
+  EXPECT_THAT(t.type({"produce", "s"}, "a\n\nb\n").error, HasSubstr("1 blank line was sent"));
+}
+
 TEST(Produce, SaysThatATopicIsMadeAndWhichOneWasMeant) {
   Terminal t(2);
   t.ok({"topic", "create", "hello"});

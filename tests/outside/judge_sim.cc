@@ -116,6 +116,7 @@ TEST(Judge, SetupFeedAndCheckRunInOrderAndAreSpared) {
   const Outcome outcome = run({"crash on=commit#2"});
   expect_end(outcome, Status::kBroken, "--check has failed with status 1");
   EXPECT_THAT(outcome.output, Contains("a wrong count"));
+  EXPECT_EQ(outcome.cause, "lost-or-repeated");
 }
 
 TEST(Judge, AStalledApplicationIsRestartedAndNotBlamed) {
@@ -206,13 +207,14 @@ Main beating_filter(Duration interval) {
   };
 }
 
-TEST(Judge, OnlyFrequentWritesToAnotherTopicKeepACalmRunFromEnding) {
+TEST(Judge, HeartbeatsKeepARunFromEndingOnlyIfACheckMightReadThem) {
   RunSpec spec = billing_test();
   spec.topics = {"beats"};
   spec.timeout = 60_s;
-  const Outcome outcome = FakeHost(spec, beating_filter(4_s)).pump_to_end();
+  const Outcome outcome = FakeHost(spec, beating_filter(1_s)).pump_to_end();
   EXPECT_EQ(outcome.status, Status::kOk) << outcome.summary;
   EXPECT_LT(outcome.length, 40_s);
+  spec.has_check = true;
   EXPECT_THAT(FakeHost(spec, beating_filter(1_s)).pump_to_end().conclusion,
               Contains(HasSubstr("stop writing to beats.")));
 }

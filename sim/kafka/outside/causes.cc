@@ -54,9 +54,23 @@ constexpr Diagnosis kReadUncommitted{"read-uncommitted",
 constexpr Diagnosis kExitBeforeWrite{
     "exit-before-write", "The application ended before a write was acknowledged.",
     "Flush before you exit, and record progress only after the acknowledgement."};
+constexpr Diagnosis kAnswerBeforeWrite{
+    "answer-before-write", "The application answered --feed before its write was acknowledged.",
+    "Wait for the result of each write before you answer the request that has caused it."};
 constexpr Diagnosis kLostState{
     "lost-state", "After its restart the application wrote other records for the same input.",
     "Store its state together with the offsets. If the difference is harmless, use --id."};
+constexpr Diagnosis kLostWorkOrState{
+    "lost-state", "The totals are too low: state or unfinished work was lost with the process.",
+    "Commit an offset only after all effects of its records are stored, also those in memory."};
+constexpr Diagnosis kPositionBeforeWork{
+    "position-before-work",
+    "After its restart the application resumed beyond input whose results it had not stored.",
+    "Store its position in the same transaction as the results."};
+constexpr Diagnosis kLostOrRepeated{
+    "lost-or-repeated",
+    "Either work or state was lost in the crash, or input that was delivered again counted twice.",
+    "Print the results with --sink, which tells the two apart."};
 constexpr Diagnosis kUnknownCause{
     "unknown", "The requests do not show the cause.",
     "The page of the run shows all requests beside the application's output."};
@@ -73,7 +87,17 @@ class Detective {
     // If several records have this id, the last write may have been a good one.
     for (auto write = writes.rbegin(); write != writes.rend(); ++write)
       if (const Diagnosis* found = lost_write(*write)) return found;
-    return unwritten();
+    return lost_work();
+  }
+
+  // The totals are too low. What the application has committed may have lived only in its memory.
+  const Diagnosis* explain_low_totals(const Comparison& broken) {
+    if (const Diagnosis* found = skipped_input()) return found;
+    for (const Clue& write : {clues_.vanished_write(), clues_.overtaken_write().first})
+      if (const Diagnosis* found = write ? lost_write(write) : nullptr) return found;
+    const Diagnosis* found = lost_work();
+    if (found != &kCommitBeforeWork) return found;
+    return broken.expectation->is_sink() ? &kLostWorkOrState : &kLostState;
   }
 
   const Diagnosis* explain_repetition(const Comparison& broken) {
@@ -93,7 +117,9 @@ class Detective {
   }
 
   // A wrong total, or a failed check, does not tell whether something was lost or repeated.
-  const Diagnosis* guess(bool has_other_records) {
+  const Diagnosis* guess(const Comparison* broken) {
+    const bool is_too_high = broken != nullptr && broken->totals() > 0;
+    if (broken != nullptr && broken->totals() < 0) return explain_low_totals(*broken);
     if (const Diagnosis* found = skipped_input()) return found;
     if (const Diagnosis* found = retry(clues_.repeated_write())) return found;
     if (const Diagnosis* found = aborted_read()) return found;
@@ -101,11 +127,10 @@ class Detective {
       if (const Diagnosis* found = write ? lost_write(write) : nullptr) return found;
     const Clue dropped = clues_.dropped_write();
     if (dropped && !was_replaced(dropped->process)) return lost_write(dropped);
-    const Strike* crash = clues_.strike_of(Effect::kCrash);
-    const bool follows_commit = crash && crash->fault.after && crash->fault.aim == Aim::kCommit;
-    if (const Diagnosis* found = follows_commit ? nullptr : redelivery()) return found;
-    const Diagnosis* found = unwritten();
-    return found == &kCommitBeforeWork && has_other_records ? &kLostState : found;
+    // Every crash repeats some input, so that alone is no evidence.
+    if (redelivery() != nullptr) return is_too_high ? &kRedelivery : &kLostOrRepeated;
+    const Diagnosis* found = is_too_high ? nullptr : lost_work();
+    return found == &kCommitBeforeWork && broken != nullptr ? &kLostState : found;
   }
 
  private:
@@ -155,6 +180,8 @@ class Detective {
     if (commit && is_transactional && commit->transactional_id.empty())
       return &kCommitOutsideTransaction;
     if (!was_replaced(write->process)) return &kIgnoredWriteError;
+    if (!commit && stage_.spec.has_feed && stage_.spec.calm->read.empty())
+      return &kAnswerBeforeWrite;
     if (!commit) return write->told != Instant::never() ? &kIgnoredWriteError : &kExitBeforeWrite;
     if (commit->sent > write->told && !write.was_accepted()) return &kIgnoredWriteError;
     return commit->sent > processes_.child(write->process).terminated ? &kCommitOnShutdown
@@ -166,6 +193,18 @@ class Detective {
     add(step_of_sending(abort, nullptr), '!');
     answer(clues_.commit_of(fetch, abort.sent), '!');
     return &kAbortWithoutRewind;
+  }
+
+  const Diagnosis* lost_work() {
+    if (const Diagnosis* found = unwritten()) return found;
+    const std::vector<Strike>& strikes = stage_.story.strikes;
+    const bool has_restarted = std::ranges::any_of(strikes, [this](const Strike& strike) {
+      return strike.request && was_replaced(strike.request->process);
+    });
+    const Behaviour& calm = *stage_.spec.calm;
+    if (!has_restarted || !calm.committed.empty()) return nullptr;
+    if (!calm.read.empty()) return &kPositionBeforeWork;
+    return stage_.spec.has_feed ? &kAnswerBeforeWrite : nullptr;
   }
 
   // The missing records never reached the wire.
@@ -224,10 +263,10 @@ void explain_failure(Stage& stage, const Processes& processes, const Comparison*
                      Outcome& outcome) {
   Detective detective(stage, processes, outcome.steps);
   const bool is_guess = broken == nullptr || !broken->unexpected.empty();
-  const Diagnosis* found = is_guess                  ? detective.guess(broken != nullptr)
+  const Diagnosis* found = is_guess                  ? detective.guess(broken)
                            : broken->missing.empty() ? detective.explain_repetition(*broken)
                                                      : detective.explain_loss(*broken);
-  if (is_guess && found != nullptr)
+  if (is_guess && found != nullptr && found != &kLostOrRepeated)
     outcome.conclusion.emplace_back("The requests suggest this cause, but do not prove it:");
   if (found == nullptr) found = &kUnknownCause;
   outcome.cause = found->word;

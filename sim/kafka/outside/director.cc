@@ -3,6 +3,7 @@
 #include "base/text/strings.h"
 #include "sim/kafka/outside/errands.h"
 #include "sim/kafka/outside/promises.h"
+#include "sim/kafka/outside/sinks.h"
 
 namespace taffrail::sim::outside {
 namespace {
@@ -18,7 +19,8 @@ constexpr Duration kCommitTime = 35_s;
 constexpr Duration kSilenceMax = 6_s;
 
 constexpr const char* kConnectAdvice =
-    "Make it read KAFKA_BOOTSTRAP_SERVERS, or pass {brokers} as an argument. It must not use TLS.";
+    "If its address is fixed, such as localhost:9092, add --port 9092. Otherwise make it read "
+    "KAFKA_BOOTSTRAP_SERVERS, or pass {brokers} as an argument. It must not use TLS.";
 
 bool allows_duplicates(const RunSpec& spec) {
   return std::ranges::all_of(spec.expectations, [](const Expectation& one) {
@@ -53,6 +55,8 @@ void Director::direct(Task& task) {
     test(task);
   else
     supervise(task);
+  phase_ = "running --sink";
+  read_sinks(task, stage_, processes_);
   if (spec_.is_test && spec_.has_check && !stage_.is_over()) {
     phase_ = "running --check";
     check_ = run_helper(task, Program::kCheck, "--check");
@@ -110,7 +114,7 @@ void Director::test(Task& task) {
       phase_ = "stopping the application";
       faults_.enable(false);
       stage_.note({stage_.now(), ' ', kApp, "seems to be done, and gets SIGTERM"});
-      const bool may_flush = !spec_.calm || spec_.has_check || lacks_output();
+      const bool may_flush = !spec_.calm || spec_.is_judged_outside() || lacks_output();
       processes_.stop(task, application, may_flush ? std::max(spec_.settle, 15_s) : 3_s);
     }
     await_disconnection(task);
@@ -124,7 +128,8 @@ void Director::test(Task& task) {
     const bool has_work = !feeder_.is_done() || left.owes_commit || !left.unfetched.empty();
     // Duplicates of uncommitted input would only appear at the next start.
     const bool may_repeat = left.owes_commit && restarts_ == 0 && !allows_duplicates(spec_);
-    if (!has_failed && !may_repeat && !(has_work && (spec_.has_check || lacks_output()))) return;
+    if (!has_failed && !may_repeat && !(has_work && (spec_.is_judged_outside() || lacks_output())))
+      return;
     restart(task);
   }
 }
@@ -156,7 +161,7 @@ bool Director::seems_done(Duration quiet) {
   if (!left.unfetched.empty()) return false;
   const Duration settled = kQuietTime + spec_.settle;
   const bool is_lacking = lacks_output();
-  const bool is_complete = spec_.calm && !spec_.has_check && !is_lacking;
+  const bool is_complete = spec_.calm && !spec_.is_judged_outside() && !is_lacking;
   if (stage_.oracles.has_open_transaction() && !(is_complete && quiet >= settled)) return false;
   uint64_t input_records = 0;
   for (const std::string& topic : left.topics)
@@ -198,7 +203,7 @@ bool Director::lacks_output() {
 bool Director::may_lack_output() {
   if (spec_.calm || spec_.expectations.empty()) return false;
   for (const Expectation& one : spec_.expectations)
-    if (one.promise == Promise::kLatest) return false;
+    if (one.promise == Promise::kLatest || one.is_sink()) return false;
   uint64_t input = 0, output = 0;
   for (const std::string& topic : traffic_.fetched)
     input += stage_.oracles.committed_records(topic);
@@ -319,8 +324,7 @@ Ending Director::timeout_ending() {
 std::string Director::progress() const {
   if (phase_ != nullptr) return phase_;
   const auto own = traffic_.conduct.find(processes_.application().id);
-  if (own == traffic_.conduct.end() || !own->second.heard)
-    return "waiting for the application to connect";
+  if (own == traffic_.conduct.end() || !own->second.heard) return std::string(kAwaitingConnection);
   size_t lines = 0;
   for (const InputTopic& input : spec_.inputs) lines += input.lines.size();
   if (lines == 0) return count_of(traffic_.acknowledged_records, "record") + " written";

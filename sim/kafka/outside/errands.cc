@@ -80,7 +80,8 @@ Result<> prepare_coordinators(Task& task, Stage& stage) {
 Result<> create_named_topics(Task& task, Stage& stage) {
   std::vector<std::string> topics = stage.spec.topics;
   for (const InputTopic& input : stage.spec.inputs) topics.push_back(input.topic);
-  for (const Expectation& expected : stage.spec.expectations) topics.push_back(expected.topic);
+  for (const Expectation& expected : stage.spec.expectations)
+    if (!expected.is_sink()) topics.push_back(expected.topic);
   if (!stage.spec.dead_letters.empty()) topics.push_back(stage.spec.dead_letters);
   return run_errand(task, stage, [&](client::Cluster& cluster, Instant deadline) -> Result<> {
     for (const std::string& topic : topics) {
@@ -102,24 +103,30 @@ Result<> set_message_limit(Task& task, Stage& stage, const std::string& topic,
 }
 
 // Only the producer retries, because another producer could store the records twice.
-Result<Offset> write_lines(Task& task, Stage& stage, const TopicPartition& to,
-                           std::span<const std::string> lines) {
+Result<OffsetMap> write_lines(Task& task, Stage& stage, const InputTopic& input, size_t begin,
+                              size_t end, const std::function<int32_t(size_t line)>& partition_of) {
   client::Cluster cluster(stage.runtime(), errand_options(stage));
   client::Producer producer(cluster, {.request_timeout = kErrandAttempt});
-  const auto write = [&]() -> Result<Offset> {
+  const auto write = [&]() -> Result<OffsetMap> {
     std::vector<client::Delivery> deliveries;
-    for (const std::string& line : lines) {
-      stage.spend(Stage::Cost::kSent, line.size());
-      deliveries.push_back(TRY(producer.send(task, to.topic, to.partition, {std::nullopt, line})));
+    for (size_t i = begin; i < end; ++i) {
+      client::Record record{std::nullopt, input.lines[i]};
+      if (!input.keys.empty()) record.key = input.keys[i];
+      stage.spend(Stage::Cost::kSent, record.value->size() + record.key.value_or("").size());
+      const auto to = record.key ? std::nullopt : std::optional(partition_of(i));
+      deliveries.push_back(TRY(producer.send(task, input.topic, to, std::move(record))));
     }
-    Offset last = kNoOffset;
-    for (const client::Delivery& delivery : deliveries) last = TRY(delivery.wait(task));
-    return last + 1;
+    OffsetMap ends;
+    for (const client::Delivery& delivery : deliveries) {
+      const Offset at = TRY(delivery.wait(task));
+      ends[delivery.to()] = at + 1;
+    }
+    return ends;
   };
-  const Result<Offset> end = write();
+  const Result<OffsetMap> ends = write();
   producer.close(task);
   cluster.close(task);
-  return end;
+  return ends;
 }
 
 std::set<std::string> evict_members(Task& task, Stage& stage, Traffic& traffic,

@@ -13,9 +13,10 @@ Result<> create_named_topics(Task& task, Stage& stage);
 /// Without a value, the topic has the default again.
 Result<> set_message_limit(Task& task, Stage& stage, const std::string& topic,
                            const std::optional<std::string>& value);
-/// Returns the offset that follows the records.
-Result<Offset> write_lines(Task& task, Stage& stage, const TopicPartition& to,
-                           std::span<const std::string> lines);
+/// Writes the lines from `begin` up to `end`, each to the partition of its key if it has one.
+/// Returns the offsets that follow them.
+Result<OffsetMap> write_lines(Task& task, Stage& stage, const InputTopic& input, size_t begin,
+                              size_t end, const std::function<int32_t(size_t line)>& partition_of);
 
 /// Leaves `group`, or all groups if it is empty, in the name of the application's members. Static
 /// members that `are_dead` keep their places. Returns the groups that have lost a member.

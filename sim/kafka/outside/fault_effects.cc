@@ -12,6 +12,7 @@ constexpr const char* kNetwork = "net";
 constexpr Duration kTerminationGrace = 30_s;
 /// A fiber that was spawned has begun after this time.
 constexpr Duration kHeadStart = 1_ms;
+constexpr uint32_t kCrashCount = 8;
 
 std::string held_frame(const Request& request) {
   return request.answered == Instant::never() ? request.text()
@@ -32,6 +33,15 @@ bool Faults::strike(Task& task, const Armed& armed, const RequestPtr& request) {
     case kCrash:
       crash("loses power before " + held_frame(*request) + " arrives");
       return false;
+    case kCrashes:
+      crash_soon(armed);
+      break;
+    // The kernel still delivers the bytes of a process that is killed.
+    case kAmbush:
+      stage_.tell('*', kApp, "is killed while " + request->text() + " is under way");
+      processes_.signal(processes_.application(), Order::Kind::kKill);
+      arm_again(armed);
+      break;
     case kOvertake:
       return overtake(task, armed, *request);
     case kTerminate:
@@ -86,6 +96,25 @@ void Faults::crash(std::string text) {
   stage_.tell('*', kApp, std::move(text));
   processes_.signal(processes_.application(), Order::Kind::kKill);
   bridge_.cut_off(processes_.application().id);
+}
+
+void Faults::arm_again(const Armed& armed) {
+  armed_.push_back(std::make_shared<Armed>(
+      Armed{armed.number, armed.line, armed.fault, armed.fault.count - 1, armed.repetition + 1}));
+}
+
+// The delays fall evenly on a logarithmic scale, because the length of the work is not known.
+void Faults::crash_soon(const Armed& armed) {
+  constexpr int64_t kHundredths[kCrashCount] = {25, 60, 10, 40, 16, 100, 6, 32};
+  const Duration delay = *armed.fault.length * kHundredths[armed.repetition] / 100;
+  holds_application_ = true;
+  in_background([this, armed, delay, victim = &processes_.application()](Task& task) {
+    stage_.sleep(task, delay);
+    holds_application_ = false;
+    if (victim->status || victim->is_signalled()) return;
+    crash(fmt::format("loses power {} after a fetch", print_time(delay)));
+    if (armed.repetition + 1 < kCrashCount) arm_again(armed);
+  });
 }
 
 bool Faults::overtake(Task& task, const Armed& armed, const Request& request) {

@@ -34,6 +34,8 @@ constexpr EffectSyntax kEffects[] = {
     {"lose_leader", "the leader is cut off, takes the write, and loses power"},
     {"delay", "the request waits for the time in for=", true},
     {"zombie", "the application is paused until a second instance commits", true, 30_s},
+    {"crashes", "the application dies eight times, each a short time after a fetch", true, 30_ms},
+    {"ambush", "input arrives just before a periodic commit, at which the application dies"},
     {"kill", "the broker is killed", true},
     {"power_cut", "the broker loses power", true},
     {"pause", "the broker stands still", true},
@@ -96,6 +98,9 @@ const char* flaw_of_fault(const FaultLine& fault, bool has_application) {
   if (fault.aim != Aim::kProduce &&
       (fault.effect == kOvertake || fault.effect == kRefuse || fault.effect == kLoseLeader))
     return "this kind needs on=produce";
+  if (fault.effect == kCrashes && fault.aim != Aim::kFetch) return "this kind needs on=fetch";
+  if (fault.effect == kAmbush && (fault.aim != Aim::kCommit || fault.count > 1))
+    return "this kind needs on=commit, without a count";
   if (fault.effect == kDelay && !fault.length) return "give a time, such as for=15s";
   if (fault.after && fault.aim == Aim::kFetch)
     return "leave out after=1, because a fault on a fetch always strikes its response";
@@ -131,7 +136,8 @@ std::string_view aim_name(Aim aim) { return kAimNames[static_cast<size_t>(aim)];
 
 bool FaultLine::strikes_application() const {
   using enum Effect;
-  return effect == kCrash || effect == kOvertake || effect == kTerminate || effect == kZombie;
+  return effect == kCrash || effect == kOvertake || effect == kTerminate || effect == kZombie ||
+         effect == kCrashes || effect == kAmbush;
 }
 
 Result<FaultLine> parse_fault_line(std::string_view line, bool has_application) {

@@ -20,6 +20,8 @@ enum class Effect : uint8_t {
   kLoseLeader,
   kDelay,
   kZombie,
+  kCrashes,
+  kAmbush,
   // These strike a broker.
   kKill,
   kPowerCut,

@@ -95,6 +95,16 @@ void Faults::draw(Task& task, uint64_t seed) {
   }
 }
 
+void Faults::end_ambush() {
+  std::erase_if(armed_, [this](const ArmedPtr& armed) {
+    if (armed->fault.effect != Effect::kAmbush) return false;
+    set_state(*armed, FaultStatus::State::kMissed, "the application does not commit by a timer");
+    return true;
+  });
+}
+
+bool Faults::has_armed() const { return std::ranges::count(armed_, 0U, &Armed::repetition) > 0; }
+
 bool Faults::has_armed(Effect effect) const {
   for (const ArmedPtr& armed : armed_)
     if (armed->fault.effect == effect) return true;
@@ -107,6 +117,7 @@ const char* Faults::obstacle(const FaultLine& fault, const Request& request) con
   if (fault.strikes_application() && (holds_application_ || application.id != request.process ||
                                       application.status || application.is_signalled()))
     return "the application was already ending";
+  if (fault.effect == Effect::kAmbush && !is_sprung_) return "it needs the records of --input";
   if (fault.effect == Effect::kRefuse && is_refusing_) return "writes were already being refused";
   if (fault.effect == Effect::kEvict && traffic_.members.empty())
     return "the application was not a member of a group";

@@ -24,7 +24,12 @@ class Faults {
   /// Draws one fault after another, until heal() is called.
   void draw(Task& task, uint64_t seed);
 
-  bool has_armed() const { return !armed_.empty(); }
+  /// An ambush strikes only while the feeder has sprung it, and again until it is ended.
+  void spring_ambush(bool is_on) { is_sprung_ = is_on; }
+  void end_ambush();
+
+  /// The repetitions of a fault that has struck do not count.
+  bool has_armed() const;
   bool has_armed(Effect effect) const;
   /// Whether a fault is in effect that will end by itself.
   bool is_active() const { return active_ > 0; }
@@ -38,6 +43,7 @@ class Faults {
     std::string line;
     FaultLine fault;
     uint32_t seen = 0;
+    uint32_t repetition = 0;
   };
   using ArmedPtr = std::shared_ptr<Armed>;
 
@@ -56,6 +62,8 @@ class Faults {
   bool strike(Task& task, const Armed& armed, const RequestPtr& request);
   void strike_broker(Task& task, const Armed& armed, const RequestPtr& request);
   void crash(std::string text);
+  void crash_soon(const Armed& armed);
+  void arm_again(const Armed& armed);
   bool overtake(Task& task, const Armed& armed, const Request& request);
   void terminate(Task& task, const Armed& armed, const Request& request);
   void refuse(Task& task, const Armed& armed, const RequestPtr& request);
@@ -74,6 +82,7 @@ class Faults {
   uint64_t heals_ = 0;
   bool is_enabled_ = false;
   bool is_refusing_ = false;
+  bool is_sprung_ = false;
   bool holds_application_ = false;  ///< A fault is under way that will signal the application.
 };
 

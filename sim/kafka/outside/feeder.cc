@@ -4,6 +4,13 @@
 #include "sim/kafka/outside/errands.h"
 
 namespace taffrail::sim::outside {
+namespace {
+
+constexpr Duration kCommitPeriodMax = 12_s;
+/// How long before a commit the input of each ambush arrives. The last one comes first.
+constexpr Duration kAmbushLeads[] = {100_ms, 30_ms};
+
+}  // namespace
 
 void Feeder::start() {
   feeding_ = stage_.spec.inputs.size() + (stage_.spec.has_feed ? 1 : 0);
@@ -13,7 +20,7 @@ void Feeder::start() {
         stage_.end({stage_.spec.calm ? Status::kNoVerdict : Status::kUnusable,
                     fmt::format("--input {} could not be written: {}", input.topic,
                                 shown(fed.error().message, 300)),
-                    "Use --feed for records that need keys or schemas."});
+                    "Use --feed for records that need schemas."});
       --feeding_;
     });
   if (stage_.spec.has_feed) stage_.spawn("feeder", [this](Task& task) { run_command(task); });
@@ -34,36 +41,78 @@ void Feeder::await_all_partitions(Task& task, const std::string& topic) {
 }
 
 Result<> Feeder::feed_topic(Task& task, const InputTopic& input) {
-  const size_t partitions = std::max<size_t>(partitions_of(input.topic), 1);
   stage_.await(task, kForever,
                [&] { return traffic_.fetched.contains(input.topic) || conduct().reads_queue; });
   await_all_partitions(task, input.topic);
-  const size_t portions = std::min<size_t>(10, input.lines.size());
-  std::span<const std::string> rest = input.lines;
-  for (size_t i = 0; i < portions; ++i) {
-    const TopicPartition to{input.topic, static_cast<int32_t>(i % partitions)};
-    std::span<const std::string> lines = rest.first((rest.size() - 1) / (portions - i) + 1);
-    rest = rest.subspan(lines.size());
-    // Java's producer splits and retries a batch that is too large, unless it has only one record.
-    if (i == 0 && lines.size() > 1 && faults_.has_armed(Effect::kRefuse)) {
-      TRY(feed_portion(task, to, lines.first(1)));
-      lines = lines.subspan(1);
-    }
-    TRY(feed_portion(task, to, lines));
-  }
+  Rest rest{input, partitions_of(input.topic)};
+  if (faults_.has_armed(Effect::kAmbush)) TRY(lay_ambushes(task, rest));
+  // Java's producer splits and retries a batch that is too large, unless it has only one record.
+  if (rest.next == 0 && faults_.has_armed(Effect::kRefuse)) TRY(feed_portion(task, rest, 1));
+  while (rest.size() > 0) TRY(feed_portion(task, rest, rest.portion_at(rest.next).end - rest.next));
   return {};
 }
 
-Result<> Feeder::feed_portion(Task& task, const TopicPartition& to,
-                              std::span<const std::string> lines) {
+Feeder::Portion Feeder::Rest::portion_at(size_t line) const {
+  const size_t count = std::min<size_t>(10, input.lines.size());
+  for (size_t i = 0, end = 0;; ++i) {
+    end += (input.lines.size() - end - 1) / (count - i) + 1;
+    if (line < end) return {end, static_cast<int32_t>(i % std::max<size_t>(partitions, 1))};
+  }
+}
+
+Result<OffsetMap> Feeder::write_next(Task& task, Rest& rest, size_t count) {
+  const size_t begin = std::exchange(rest.next, rest.next + count);
+  const auto partition_of = [&rest](size_t line) { return rest.portion_at(line).partition; };
+  OffsetMap ends = TRY(write_lines(task, stage_, rest.input, begin, rest.next, partition_of));
+  fed_records_ += count;
+  return ends;
+}
+
+// Feeds one line, and returns when the commit after it has arrived.
+Result<std::optional<Instant>> Feeder::provoke_commit(Task& task, Rest& rest) {
+  if (rest.size() == 0) return std::nullopt;
+  const uint64_t commits = traffic_.stored_commits;
+  TRY(write_next(task, rest, 1));
+  if (!stage_.await(task, kCommitPeriodMax, [&] { return traffic_.stored_commits != commits; }))
+    return std::nullopt;
+  return traffic_.last_commit_sent;
+}
+
+// Two commits show the period of a timer. Much input then arrives just before the next one is due.
+Result<> Feeder::lay_ambushes(Task& task, Rest& rest) {
+  const std::optional<Instant> first = TRY(provoke_commit(task, rest));
+  std::optional<Instant> last = first ? TRY(provoke_commit(task, rest)) : std::nullopt;
+  const Duration period = last ? *last - *first : Duration{};
+  for (size_t left = std::size(kAmbushLeads); left > 0 && last && rest.size() > 1; --left) {
+    const uint64_t victim = processes_.application().id;
+    stage_.sleep(task,
+                 std::max(*last + period - kAmbushLeads[left - 1] - stage_.now(), Duration{}));
+    faults_.spring_ambush(true);
+    TRY(write_next(task, rest, rest.size() / left));
+    const bool has_struck =
+        stage_.await(task, period + 1_s, [&] { return processes_.child(victim).is_killed; });
+    faults_.spring_ambush(false);
+    if (!has_struck || left == 1) break;
+    stage_.await(task, kForever,
+                 [&] { return processes_.application().id != victim && conduct().fetches(); });
+    last = TRY(provoke_commit(task, rest));
+  }
+  faults_.end_ambush();
+  return {};
+}
+
+Result<> Feeder::feed_portion(Task& task, Rest& rest, size_t count) {
   // A refused record is lost only if later input is committed, so some input has to remain.
   stage_.await(task, kForever, [&] { return !faults_.is_refusing() && conduct().fetches(); });
   const uint64_t commits = traffic_.stored_commits;
   const uint64_t records = traffic_.acknowledged_records;
   const bool is_first = fed_records_ == 0;
-  const Offset end = TRY(write_lines(task, stage_, to, lines));
-  fed_records_ += lines.size();
-  stage_.await(task, 5_s, [&] { return conduct().reads_queue || conduct().reached[to] >= end; });
+  const OffsetMap ends = TRY(write_next(task, rest, count));
+  stage_.await(task, 5_s, [&] {
+    return conduct().reads_queue || std::ranges::all_of(ends, [&](const auto& end) {
+             return conduct().reached[end.first] >= end.second;
+           });
+  });
   // Libraries fetch ahead, so only a write or a commit shows that the application has got here.
   const Instant fetched = stage_.now();
   stage_.await(task, is_first ? 3_s : 600_ms, [&] {
@@ -83,7 +132,13 @@ void Feeder::run_command(Task& task) {
   for (const std::string& topic : std::set(traffic_.fetched)) await_all_partitions(task, topic);
   command_ = &processes_.start(Program::kFeed);
   stage_.await(task, kForever, [&] { return !is_command_running(); });
-  if (command_->status != 0)
+  // Whoever sends the requests then knows that they may be lost.
+  if (command_->status != 0 && spec.is_planned && spec.calm->read.empty() &&
+      !stage_.story.strikes.empty()) {
+    stage_.remarks.emplace_back(
+        "A run was not judged, because --feed has failed. Make it repeat each request that fails.");
+    stage_.end({.summary = "not judged, because --feed has failed", .is_judged = false});
+  } else if (command_->status != 0)
     stage_.end({spec.calm ? Status::kNoVerdict : Status::kUnusable,
                 fmt::format("--feed has failed with status {}", *command_->status), "",
                 command_->id});

@@ -23,7 +23,22 @@ class Feeder {
   size_t partitions_of(const std::string& topic) const;
   void await_all_partitions(Task& task, const std::string& topic);
   Result<> feed_topic(Task& task, const InputTopic& input);
-  Result<> feed_portion(Task& task, const TopicPartition& to, std::span<const std::string> lines);
+  struct Portion {
+    size_t end = 0;
+    int32_t partition = 0;
+  };
+  /// The lines of one topic that are still to come.
+  struct Rest {
+    const InputTopic& input;
+    size_t partitions = 0;
+    size_t next = 0;
+    size_t size() const { return input.lines.size() - next; }
+    Portion portion_at(size_t line) const;
+  };
+  Result<OffsetMap> write_next(Task& task, Rest& rest, size_t count);
+  Result<> feed_portion(Task& task, Rest& rest, size_t count);
+  Result<std::optional<Instant>> provoke_commit(Task& task, Rest& rest);
+  Result<> lay_ambushes(Task& task, Rest& rest);
   void run_command(Task& task);
 
   Stage& stage_;

@@ -58,9 +58,14 @@ class StoredSchemas {
   std::map<query::SchemaName, schema::SchemaPtr> parsed_;
 };
 
+struct ReadBatch {
+  int32_t partition = 0;
+  std::vector<client::ConsumedRecord> records = {};
+};
+
 query::Answer<std::vector<RecordId>> evaluate_ids(Task& task, Runtime& runtime,
                                                   const Expectation& expectation,
-                                                  std::span<const PlacedBatch> batches,
+                                                  std::span<const ReadBatch> batches,
                                                   StoredSchemas& stored) {
   std::unique_ptr<query::Expressions> expression;
   const auto lookup = [&](Task&, const query::SchemaName& name) { return stored.find(name); };
@@ -69,9 +74,7 @@ query::Answer<std::vector<RecordId>> evaluate_ids(Task& task, Runtime& runtime,
                                                  {.time_max = 100_ms, .shares_loop = false}));
   std::vector<RecordId> ids;
   for (size_t i = 0; i < batches.size(); ++i) {
-    const auto read = client::read_fetched(batches[i].bytes, Offset(0), {});
-    if (!read) continue;  // No broker has accepted it.
-    for (const client::ConsumedRecord& record : read->records) {
+    for (const client::ConsumedRecord& record : batches[i].records) {
       RecordId& one = ids.emplace_back();
       one.batch = i;
       one.has_key = record.key.has_value();
@@ -92,11 +95,9 @@ query::Answer<std::vector<RecordId>> evaluate_ids(Task& task, Runtime& runtime,
   return ids;
 }
 
-}  // namespace
-
-Result<std::vector<RecordId>> identify(const Expectation& expectation,
-                                       std::span<const PlacedBatch> batches,
-                                       std::span<const Ledger* const> schemas) {
+Result<std::vector<RecordId>> identify_read(const Expectation& expectation,
+                                            std::span<const ReadBatch> batches,
+                                            std::span<const Ledger* const> schemas) {
   query::Answer<std::vector<RecordId>> ids;
   World world(0, {}, std::make_shared<StackPool>(schema::kStackBytes));
   const NodeId machine = world.add_node();
@@ -110,6 +111,29 @@ Result<std::vector<RecordId>> identify(const Expectation& expectation,
   return fail(Errc::kInvalid,
               fmt::format("--id {}={}: {}", shown(expectation.topic), shown(expectation.id),
                           has_ended ? shown(ids.error().error.message, 300) : "it takes too long"));
+}
+
+}  // namespace
+
+Result<std::vector<RecordId>> identify(const Expectation& expectation,
+                                       std::span<const PlacedBatch> batches,
+                                       std::span<const Ledger* const> schemas) {
+  std::vector<ReadBatch> all;
+  for (const PlacedBatch& batch : batches) {
+    all.push_back({batch.partition});
+    // No broker has accepted a batch that cannot be read.
+    if (auto read = client::read_fetched(batch.bytes, Offset(0), {}))
+      all.back().records = std::move(read->records);
+  }
+  return identify_read(expectation, all, schemas);
+}
+
+Result<std::vector<RecordId>> identify_rows(const Expectation& sink,
+                                            std::span<const std::string> rows) {
+  ReadBatch all;
+  for (const std::string& row : rows)
+    all.records.push_back({Offset(std::ssize(all.records)), 0, std::nullopt, row, {}});
+  return identify_read(sink, {&all, 1}, {});
 }
 
 }  // namespace taffrail::sim::outside

@@ -28,5 +28,8 @@ struct RecordId {
 Result<std::vector<RecordId>> identify(const Expectation& expectation,
                                        std::span<const PlacedBatch> batches,
                                        std::span<const Ledger* const> schemas);
+/// The same for the rows of a sink, each of which is a value.
+Result<std::vector<RecordId>> identify_rows(const Expectation& sink,
+                                            std::span<const std::string> rows);
 
 }  // namespace taffrail::sim::outside

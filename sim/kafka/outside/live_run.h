@@ -21,13 +21,14 @@ namespace taffrail::sim::outside {
 /// The listener at which a connection has arrived.
 enum class Entrance : uint8_t { kBroker, kSparedBroker, kRegistry };
 /// The application is given RunSpec::ports, and the others RunSpec::spared_ports.
-enum class Program : uint8_t { kApplication, kSetup, kFeed, kCheck };
+enum class Program : uint8_t { kApplication, kSetup, kFeed, kCheck, kSink };
 
 struct Order {
   enum class Kind : uint8_t {
     kSend,   ///< Queue `bytes` for connection `id`. Ignore it if the connection is gone.
     kClose,  ///< Close connection `id` once its queue is sent. closed() may follow, but need not.
     kStart,  ///< Start `program` as process `id`. Two applications may run at once.
+             ///< For a sink, `bytes` is its command, of which only standard output counts.
     // Signals for process `id` and its descendants. Ignore them if it has ended.
     kKill,       ///< SIGKILL. Keep reading its connections: the run waits until they are closed.
     kTerminate,  ///< SIGTERM.

@@ -14,7 +14,8 @@ enum class Fits : uint8_t {
   kInGroup,
   kHasWeakAcks,
   kRetriesMatter,
-  kSink,  ///< It reads, and --check judges it.
+  kSink,       ///< It reads, and --check or --sink judges it.
+  kTimedSink,  ///< It also commits less often than it fetches.
 };
 enum class Which : uint8_t { kFirst, kMiddle };
 
@@ -44,6 +45,9 @@ constexpr PlanRow kPlanRows[] = {
     {"refuse", Aim::kProduce, Which::kMiddle, Fits::kRestartable},
     {"terminate", Aim::kProduce, Which::kMiddle, Fits::kRestartable},
     {"crash", Aim::kProduce, Which::kMiddle, Fits::kRestartable, " after=1"},
+    {"ambush", Aim::kCommit, Which::kFirst, Fits::kTimedSink},
+    {"crashes", Aim::kFetch, Which::kFirst, Fits::kSink},
+    {"crashes", Aim::kFetch, Which::kFirst, Fits::kSink, " for=150ms"},
     {"crash", Aim::kCommit, Which::kFirst, Fits::kSink},
     {"crash", Aim::kCommit, Which::kMiddle, Fits::kSink, " after=1"},
     {"crash", Aim::kFetch, Which::kMiddle, Fits::kSink},
@@ -65,9 +69,9 @@ bool forbids_duplicates(const RunSpec& spec) {
   return false;
 }
 
-// Without input in Kafka, a new process starts from the beginning, or misses what --feed has sent.
+// Without input in Kafka, a new process starts from the beginning, unless --feed sends it the rest.
 bool is_restartable(const RunSpec& spec) {
-  return !spec.calm->read.empty() || !(spec.has_feed || forbids_duplicates(spec));
+  return !spec.calm->read.empty() || spec.has_feed || !forbids_duplicates(spec);
 }
 
 bool row_fits(const PlanRow& row, const RunSpec& spec) {
@@ -82,7 +86,11 @@ bool row_fits(const PlanRow& row, const RunSpec& spec) {
     case Fits::kRetriesMatter:
       return calm.lacks_idempotence && forbids_duplicates(spec);
     case Fits::kSink:
-      return spec.has_check && !calm.read.empty();
+      return spec.is_judged_outside() && !calm.read.empty();
+    case Fits::kTimedSink:
+      return spec.is_judged_outside() && !spec.inputs.empty() && calm.requests.contains("commit") &&
+             calm.requests.contains("fetch") &&
+             4 * calm.requests.at("commit") <= 3 * calm.requests.at("fetch");
     default:
       return true;
   }
@@ -133,6 +141,12 @@ std::string describe_agreement(const RunSpec& spec, const Behaviour& calm) {
   for (const auto& [topic, count] : calm.written)
     if (calm.ids.empty() || calm.ids.contains(topic))
       writes.push_back(count_of(count, "record") + " to " + topic);
+  for (const Expectation& one : spec.expectations) {
+    uint64_t rows = 0;
+    if (!one.is_sink()) continue;
+    for (const auto& [id, count] : calm.ids.at(one.topic)) rows += count;
+    writes.push_back(count_of(rows, "row") + " to " + one.topic);
+  }
   std::string deeds;
   if (!reads.empty()) deeds = "reads " + joined_up_to(3, reads);
   if (!writes.empty()) append_item(deeds, "writes " + joined_up_to(3, writes), " and ");
@@ -163,6 +177,10 @@ Baseline compare_calm_runs(const RunSpec& spec, const Outcome& first, const Outc
     else
       lines.emplace_back(
           "--id must not vary between runs. Where it is NULL, key and value are compared.");
+    if (one.promise == Promise::kLatest && !spec.inputs.empty() && spec.inputs[0].keys.empty())
+      lines.emplace_back(
+          "Input without keys is spread over three partitions, so its order varies. "
+          "Give it keys with --input-key.");
     lines.emplace_back(
         "Reset other state with --setup. Output that depends on timing needs `latest` or --check.");
     return {std::nullopt, std::move(lines)};
@@ -204,7 +222,8 @@ std::vector<std::string> faults_of_seed(const RunSpec& spec, uint64_t seed) {
   std::vector<std::string> choices;
   for (const PlanRow& row : kPlanRows)
     for (const auto& [target, count] : targets_of(row.aim, spec))
-      if (row_fits(row, spec))
+      // These two use up the restarts of a run, or its input.
+      if (row_fits(row, spec) && row.effect != "ambush" && row.effect != "crashes")
         choices.push_back(line_of_row(row, target, 1 + random.below(count * 3 / 4)));
   for (const Aim aim : {Aim::kProduce, Aim::kCommit})
     for (const auto& [target, count] : targets_of(aim, spec)) {

@@ -17,11 +17,11 @@ std::vector<std::string> lines_of_output(std::string_view output) {
 
 }  // namespace
 
-const Child& Processes::start(Program program) {
+const Child& Processes::start(Program program, std::string command) {
   const uint64_t id = children_.size();
   if (program == Program::kApplication) application_ = id;
-  stage_.orders.push_back({Order::Kind::kStart, id, {}, program});
-  return children_.emplace_back(Child{id});
+  stage_.orders.push_back({Order::Kind::kStart, id, std::move(command), program});
+  return children_.emplace_back(Child{.id = id, .is_sink = program == Program::kSink});
 }
 
 void Processes::signal(const Child& child, Order::Kind signal) {
@@ -45,6 +45,7 @@ void Processes::printed(uint64_t id, std::string_view bytes) {
   if (id == 0 || id >= children_.size()) return;
   std::string& output = children_[id].output;
   output += bytes;
+  if (children_[id].is_sink) return stage_.spend(Stage::Cost::kSent, bytes.size());
   output.erase(0, output.size() - std::min(output.size(), kOutputTailBytes));
   if (!stage_.is_observed()) return;
   for (const std::string& line : lines_of_output(bytes))

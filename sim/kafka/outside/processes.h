@@ -7,7 +7,7 @@
 
 namespace taffrail::sim::outside {
 
-/// So much of the end of each process's output is kept.
+/// So much of the end of each process's output is kept, except that of a sink is whole.
 inline constexpr size_t kOutputTailBytes = 4_KiB;
 
 struct Child {
@@ -16,6 +16,7 @@ struct Child {
   Instant terminated = Instant::never();
   bool is_killed = false;
   std::string output = {};
+  bool is_sink = false;
 
   bool could_not_start() const { return status == 126 || status == 127; }
   bool is_signalled() const { return is_killed || terminated != Instant::never(); }
@@ -26,7 +27,7 @@ class Processes {
  public:
   explicit Processes(Stage& stage) : stage_(stage) {}
 
-  const Child& start(Program program);
+  const Child& start(Program program, std::string command = {});
   void signal(const Child& child, Order::Kind signal);
   /// Sends SIGTERM, and SIGKILL after `grace`. Returns when the process has ended.
   void stop(Task& task, const Child& child, Duration grace);

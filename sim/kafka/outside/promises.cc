@@ -1,5 +1,6 @@
 #include "sim/kafka/outside/promises.h"
 
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 
 namespace taffrail::sim::outside {
@@ -59,7 +60,8 @@ std::vector<std::string> Comparison::examples() const {
   const auto add = [&](std::string_view label, const IdCounts& ids) {
     if (ids.empty()) return;
     const uint64_t more = total_of(ids) - 1;
-    lines.push_back(fmt::format("{}: {}{}", label, ids.begin()->first,
+    lines.push_back(fmt::format("{}: {}{}{}", label, expectation->id.empty() ? "" : "id ",
+                                ids.begin()->first,
                                 more > 0 ? fmt::format(" and {} more.", more) : ""));
   };
   const bool is_latest = expectation->promise == Promise::kLatest;
@@ -67,6 +69,33 @@ std::vector<std::string> Comparison::examples() const {
   if (expectation->promise == Promise::kExactlyOnce) add("Duplicated", repeated);
   add(is_latest ? "Found" : "Unexpected", unexpected);
   return lines;
+}
+
+std::vector<Damage> Comparison::damage() const {
+  std::vector<Damage> all;
+  const auto add = [&](const char* kind, const IdCounts& ids) {
+    for (const auto& [id, count] : ids) all.push_back({kind, expectation->topic, id, count});
+  };
+  add("missing", missing);
+  if (expectation->promise == Promise::kExactlyOnce) add("duplicated", repeated);
+  add("unexpected", unexpected);
+  return all;
+}
+
+std::weak_ordering Comparison::totals() const {
+  const auto sum = [](const IdCounts& ids) {
+    double total = 0;
+    for (const auto& [id, count] : ids)
+      for (std::string_view rest = id; !rest.empty(); rest.remove_prefix(rest.empty() ? 0 : 1))
+        if (is_digit(rest[0]))
+          total += take_number<double>(rest).value_or(0) * static_cast<double>(count);
+    return total;
+  };
+  const double wanted = sum(missing), wrong = sum(unexpected) + sum(repeated);
+  const uint64_t lacking = total_of(missing), surplus = total_of(unexpected) + total_of(repeated);
+  if (wrong < wanted && surplus <= lacking) return std::weak_ordering::less;
+  return wrong > wanted && surplus >= lacking ? std::weak_ordering::greater
+                                              : std::weak_ordering::equivalent;
 }
 
 Result<std::vector<RecordId>> identify(Stage& stage, const Expectation& expectation,
@@ -84,15 +113,19 @@ IdCounts count_by_content(Stage& stage, const std::string& topic) {
 Result<std::vector<Comparison>> compare_output(Stage& stage) {
   std::vector<Comparison> all;
   for (const Expectation& expectation : stage.spec.expectations) {
-    const std::vector<PlacedBatch> batches = committed_batches(stage, expectation.topic);
-    const std::vector<RecordId> ids = TRY(identify(stage, expectation, batches));
+    const bool is_sink = expectation.is_sink();
+    if (is_sink && !stage.sink_rows.contains(expectation.topic)) continue;
+    const std::vector<RecordId> ids =
+        TRY(is_sink ? identify_rows(expectation, stage.sink_rows[expectation.topic])
+                    : identify(stage, expectation, committed_batches(stage, expectation.topic)));
     Comparison& comparison = all.emplace_back(Comparison{&expectation});
     comparison.has_only_nulls = !ids.empty();
     std::set<std::string_view> keys;
     for (auto record = ids.rbegin(); record != ids.rend(); ++record) {
       comparison.has_only_nulls &= record->is_null;
-      comparison.lacks_keys |= !record->has_key;
-      if (expectation.promise != Promise::kLatest || keys.insert(record->key).second)
+      comparison.lacks_keys |= !record->has_key && !is_sink;
+      if (expectation.promise != Promise::kLatest ||
+          keys.insert(is_sink ? record->id : record->key).second)
         ++comparison.found[record->id];
     }
     if (stage.spec.calm && stage.spec.calm->ids.contains(expectation.topic))

@@ -59,6 +59,9 @@ std::vector<ExplanationLine> lines_for_page(const Outcome& outcome, Instant end,
   if (outcome.status == Status::kOk) return lines;
   lines.push_back({kViolation, end, "", outcome.summary + "."});
   for (const std::string& sentence : outcome.conclusion) lines[0].text += " " + sentence;
+  for (size_t i = 0; outcome.damage.size() > 1 && i < outcome.damage.size(); ++i)
+    lines[0].text += fmt::format("{} {} {}", i == 0 ? " The records:" : ";", outcome.damage[i].kind,
+                                 outcome.damage[i].id);
   for (const Step& step : outcome.steps) {
     const auto role = step.mark == '*' ? kFault : step.mark == '!' ? kFact : kStep;
     lines.push_back({role, step.at, step.who, step.text});

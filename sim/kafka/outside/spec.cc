@@ -65,6 +65,10 @@ std::string_view state_name(FaultStatus::State state) {
   return kNames[static_cast<size_t>(state)];
 }
 
+bool RunSpec::is_judged_outside() const {
+  return has_check || std::ranges::any_of(expectations, &Expectation::is_sink);
+}
+
 Result<> check_spec(const RunSpec& spec) {
   std::set<std::string> created, fed, expected;
   for (const std::string& topic : spec.topics) TRY(check_named_topic("--topic", topic, created));
@@ -72,6 +76,9 @@ Result<> check_spec(const RunSpec& spec) {
   for (const InputTopic& input : spec.inputs) {
     TRY(check_named_topic("--input", input.topic, fed));
     for (const std::string& line : input.lines) size_bytes += line.size();
+    for (const std::string& key : input.keys) size_bytes += key.size();
+    if (!input.keys.empty() && input.keys.size() != input.lines.size())
+      return fail(Errc::kInvalid, "--input: some records have no key");
   }
   if (size_bytes >= kSentBytesMax)
     return fail(Errc::kTooLarge,
@@ -79,6 +86,10 @@ Result<> check_spec(const RunSpec& spec) {
                             size_text(size_bytes), size_text(kSentBytesMax)));
   for (const Expectation& expectation : spec.expectations) {
     TRY(check_named_topic("--expect", expectation.topic, expected));
+    if (expectation.is_sink() &&
+        (fed.contains(expectation.topic) || created.contains(expectation.topic)))
+      return fail(Errc::kInvalid,
+                  fmt::format("--sink {}: a topic has this name", expectation.topic));
     TRY(identify(expectation, {}, {}));
   }
   if (expected.contains(spec.dead_letters))
@@ -96,6 +107,18 @@ std::string print_explanation(const Outcome& outcome) {
     text +=
         fmt::format("{} {:>7}  {:<3}  {}\n", step.mark, seconds_text(step.at), step.who, step.text);
   for (const std::string& sentence : outcome.conclusion) text += sentence + "\n";
+  return text;
+}
+
+std::string print_damage(const Outcome& outcome, size_t most) {
+  if (outcome.damage.size() < 2) return "";
+  std::string text = "\n";
+  for (const Damage& one : std::span(outcome.damage).first(std::min(most, outcome.damage.size())))
+    text += fmt::format("{:<10}  {}  {}{}\n", one.kind, one.topic, one.id,
+                        one.count > 1 ? fmt::format("  ({} times)", one.count) : "");
+  if (outcome.damage.size() > most)
+    text += fmt::format("and {} more, which -o json and `sim explain` list\n",
+                        outcome.damage.size() - most);
   return text;
 }
 

@@ -21,10 +21,14 @@ inline constexpr uint64_t kRequestsMax = 20'000;
 /// No journal, and no result of encode(), is larger.
 inline constexpr ByteCount kJournalBytesMax = 128_MiB;
 
-/// Each line is the value of a record without a key.
+/// The progress of a run, until the first request of its application.
+inline constexpr std::string_view kAwaitingConnection = "waiting for the application to connect";
+
+/// Each line is the value of a record.
 struct InputTopic {
   std::string topic;
   std::vector<std::string> lines;
+  std::vector<std::string> keys = {};  ///< One for each line, or none.
 };
 /// Splits a file's `text`. Empty lines are skipped. Errors: kInvalid if there is no line, and
 /// kTooLarge with the number of a line that no broker would accept.
@@ -39,6 +43,10 @@ struct Expectation {
   std::string topic;
   Promise promise = Promise::kAtLeastOnce;
   std::string id = {};  ///< An expression of SQL. Empty: the key and the value.
+  /// It prints the rows of a sink outside Kafka, whose name `topic` then is. Empty for a topic.
+  std::string command = {};
+
+  bool is_sink() const { return !command.empty(); }
 };
 
 /// How often each id is among the committed records of a topic. Under kLatest only the last record
@@ -89,7 +97,11 @@ struct RunSpec {
   /// Baseline::behaviour (plan.h). A test without it is a calm run.
   std::optional<Behaviour> calm;
   Duration settle = 10_s;
-  Duration timeout = 120_s;  ///< For the application, and for --setup and --check each.
+  Duration timeout = 120_s;  ///< For the application, and for each command but --feed.
+  bool is_planned = false;   ///< Its faults were not named by the user.
+
+  /// Whether the verdict depends on something that is only seen once the application has ended.
+  bool is_judged_outside() const;
 };
 
 /// Checks all that a user can get wrong: names and repetitions of topics, the size of the inputs,
@@ -127,6 +139,14 @@ struct Step {
   std::string text;
 };
 
+/// Records with one id that break a promise.
+struct Damage {
+  std::string kind;  ///< "missing", "duplicated" or "unexpected".
+  std::string topic;
+  std::string id;
+  uint64_t count = 0;
+};
+
 /// All its texts are single lines that have passed printable().
 struct Outcome {
   Status status = Status::kOk;
@@ -135,6 +155,7 @@ struct Outcome {
   /// For programs, with kBroken: a word such as "commit-before-write".
   std::string cause;
   std::vector<Step> steps;
+  std::vector<Damage> damage;
   std::vector<std::string> conclusion;  ///< Sentences: what is wrong, why, and what to do.
   std::vector<std::string> remarks;     ///< Sentences about observations that break no promise.
   /// Unless the status is kOk, the last lines of the process that matters for it.
@@ -148,6 +169,8 @@ struct Outcome {
 };
 /// The steps and the conclusion, in at most fifteen lines that each end with a newline.
 std::string print_explanation(const Outcome& outcome);
+/// A line for each of the first `most` damaged records. Empty if the conclusion names the only one.
+std::string print_damage(const Outcome& outcome, size_t most = SIZE_MAX);
 
 /// Bytes that pass between processes of the same build. Errors of decoding: kCorrupt.
 std::string encode(const RunSpec& spec);

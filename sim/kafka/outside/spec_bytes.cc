@@ -11,23 +11,25 @@ template <class Struct>
 void walk_fields(Struct& s, auto& walk) {
   using T = std::remove_const_t<Struct>;
   if constexpr (std::is_same_v<T, InputTopic>)
-    walk(s.topic, s.lines);
+    walk(s.topic, s.lines, s.keys);
   else if constexpr (std::is_same_v<T, Expectation>)
-    walk(s.topic, s.promise, s.id);
+    walk(s.topic, s.promise, s.id, s.command);
+  else if constexpr (std::is_same_v<T, Damage>)
+    walk(s.kind, s.topic, s.id, s.count);
   else if constexpr (std::is_same_v<T, Behaviour>)
     walk(s.ids, s.read, s.written, s.requests, s.committed, s.exits, s.has_weak_acks,
          s.lacks_idempotence, s.dead_letters);
   else if constexpr (std::is_same_v<T, RunSpec>)
     walk(s.build, s.wall_start.ms, s.host, s.ports, s.spared_ports, s.is_test, s.command, s.faults,
          s.seed, s.inputs, s.topics, s.has_setup, s.has_feed, s.has_check, s.expectations,
-         s.dead_letters, s.calm, s.settle.ns, s.timeout.ns);
+         s.dead_letters, s.calm, s.settle.ns, s.timeout.ns, s.is_planned);
   else if constexpr (std::is_same_v<T, FaultStatus>)
     walk(s.number, s.line, s.state, s.detail);
   else if constexpr (std::is_same_v<T, Step>)
     walk(s.at.ns, s.mark, s.who, s.text);
   else if constexpr (std::is_same_v<T, Outcome>)
-    walk(s.status, s.summary, s.cause, s.steps, s.conclusion, s.remarks, s.output, s.faults,
-         s.behaviour, s.requests, s.restarts, s.length.ns, s.hash);
+    walk(s.status, s.summary, s.cause, s.steps, s.damage, s.conclusion, s.remarks, s.output,
+         s.faults, s.behaviour, s.requests, s.restarts, s.length.ns, s.hash);
   else if constexpr (requires { s.first; })
     walk(s.first, s.second);
   else

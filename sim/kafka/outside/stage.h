@@ -22,6 +22,7 @@ struct Ending {
   std::string summary = {};
   std::string advice = {};
   uint64_t process = 0;  ///< The process whose output is shown; 0: the application.
+  bool is_judged = true;
 };
 
 class Stage {
@@ -67,6 +68,7 @@ class Stage {
   Story story;
   std::vector<Order> orders;
   std::vector<std::string> remarks;
+  std::map<std::string, std::vector<std::string>> sink_rows;  ///< By sink, once it is read.
   std::optional<Ending> ending;
 
  private:

@@ -291,6 +291,7 @@ void Traffic::follow_commits(const RequestPtr& request) {
   if (!stored || request->aborts) return;
   for (const Piece& piece : stored->pieces) offsets_[stored->group][piece.at] = piece.end;
   ++stored_commits;
+  last_commit_sent = stored->sent;
   ++steps;
   has_uncommitted_fetch = false;
 }
@@ -302,9 +303,20 @@ void Traffic::add_member(const Request& request, const std::string& id) {
   members.push_back(member);
 }
 
+// Some applications commit empty transactions, or write heartbeats, for as long as they run. Only
+// --check might read a topic that no promise names.
+bool Traffic::is_progress(const Request& request) const {
+  const RunSpec& spec = stage_.spec;
+  if (request.aim != Aim::kProduce || spec.has_check) return request.aim != Aim::kEndTxn;
+  return std::ranges::any_of(request.pieces, [&](const Piece& piece) {
+    const std::string& topic = piece.at.topic;
+    return fetched.contains(topic) || topic == spec.dead_letters ||
+           std::ranges::count(spec.expectations, topic, &Expectation::topic) > 0;
+  });
+}
+
 void Traffic::record(const RequestPtr& request, Step (*describe)(const Request&, const Piece*)) {
-  // Some applications commit empty transactions for as long as they run.
-  if (request->aim != Aim::kEndTxn) ++steps;
+  if (is_progress(*request)) ++steps;
   const bool is_new = request->aim == Aim::kFetch || request->answered == Instant::never();
   if (is_new && stage_.oracles.is_checking()) stage_.story.requests.push_back(request);
   if (!stage_.is_observed()) return;

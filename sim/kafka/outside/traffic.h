@@ -48,6 +48,7 @@ class Traffic {
   uint64_t steps = 0;  ///< It grows whenever the application gets on with its work.
   uint64_t acknowledged_records = 0;
   uint64_t stored_commits = 0;         ///< A transaction's commits count when the transaction does.
+  Instant last_commit_sent;            ///< The last of these.
   bool has_uncommitted_fetch = false;  ///< Records were fetched since the last of these.
 
  private:
@@ -67,6 +68,7 @@ class Traffic {
   void read_joined(Request& request, const Slice& body);
   void read_answer(Request& request, const Slice& body);
   void follow_commits(const RequestPtr& request);
+  bool is_progress(const Request& request) const;
   void add_member(const Request& request, const std::string& id);
   void record(const RequestPtr& request, Step (*describe)(const Request&, const Piece*));
 

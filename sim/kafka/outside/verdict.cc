@@ -92,6 +92,9 @@ void JournalledRun::judge_calm_run(const std::vector<Comparison>& comparisons,
     const std::string& topic = one.expectation->topic;
     const bool is_input = traffic_.spared_written.contains(topic) ||
                           std::ranges::count(stage_.spec.inputs, topic, &InputTopic::topic) > 0;
+    if (one.found.empty() && one.expectation->is_sink())
+      return conclude(outcome, Status::kUnusable, "--sink " + topic + " printed no row",
+                      "Check that it reads what the application writes.");
     if (one.found.empty() || (is_input && !traffic_.written.contains(topic)))
       return conclude(outcome, Status::kUnusable, "the application wrote nothing to " + topic,
                       traffic_.written.empty() || traffic_.written.contains(topic)
@@ -130,6 +133,9 @@ void JournalledRun::judge_test(Outcome& outcome) {
     outcome.behaviour.dead_letters = count_by_content(stage_, stage_.spec.dead_letters);
   if (!stage_.spec.calm) return judge_calm_run(*comparisons, outcome);
   excuse_dead_letters(stage_, *comparisons, outcome);
+  for (const Comparison& one : *comparisons)
+    if (one.is_broken())
+      for (Damage& damage : one.damage()) outcome.damage.push_back(std::move(damage));
   for (const Comparison& one : *comparisons) {
     if (one.is_broken()) {
       outcome.conclusion = one.examples();
@@ -163,7 +169,7 @@ Outcome JournalledRun::judge() {
     ending = {Status::kNoVerdict,
               is_test ? "the run was cut short" : "a limit has ended the checks"};
   conclude(outcome, ending.status, ending.summary, ending.advice);
-  if (is_test && outcome.status == Status::kOk) judge_test(outcome);
+  if (is_test && outcome.status == Status::kOk && ending.is_judged) judge_test(outcome);
   if (outcome.status == Status::kUnusable && !director_.describe_unread_feed().empty())
     outcome.conclusion.push_back(director_.describe_unread_feed());
   if (outcome.status == Status::kOk)

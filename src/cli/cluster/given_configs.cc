@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "admin/words.h"
+#include "base/text/numbers.h"
 #include "cli/base/quantity.h"
 #include "cli/words.h"
 #include "controller/configs/setting_keys.h"
@@ -15,6 +16,19 @@ Result<std::pair<std::string, std::string>> split_pair(std::string_view text) {
   if (at == std::string_view::npos || at == 0)
     return fail(Errc::kInvalid, fmt::format("\"{}\" is not KEY=VALUE", text));
   return std::pair(std::string(text.substr(0, at)), std::string(text.substr(at + 1)));
+}
+
+// Below 1,000, these values were probably meant as days, hours or gigabytes.
+Result<> note_likely_unit(Task& task, Session& session, const std::string& name,
+                          std::string_view topic_config, const std::string& value) {
+  const int64_t number = parse_number(value).value_or(0);
+  const bool is_size = topic_config.ends_with("retention.bytes");
+  if (number <= 0 || number >= 1000 ||
+      (!is_size && !topic_config.ends_with("retention.ms") && topic_config != "segment.ms"))
+    return {};
+  return session.out.note(task, fmt::format("note: {0}={1} means {1} {2}; for {3}, write {1}{4}",
+                                            name, number, is_size ? "bytes" : "milliseconds",
+                                            is_size ? "gibibytes" : "days", is_size ? "GiB" : "d"));
 }
 
 }  // namespace
@@ -54,6 +68,7 @@ Result<> note_idle_configs(Task& task, Session& session, const ConfigChanges& ch
     if (key == nullptr) key = find_setting(broker_config_keys(), name);
     if (value && key != nullptr && !key->acts)
       TRY(session.out.note(task, "note: " + name + " is stored but has no effect"));
+    if (value && key != nullptr) TRY(note_likely_unit(task, session, name, key->name, *value));
     if (value && key != nullptr && key->name == "flush.ms" &&
         !changes.contains(std::string(kWriteCachingConfig)))
       TRY(session.out.note(task, "note: " + name + " affects only topics with write.caching=true"));

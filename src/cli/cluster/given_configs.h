@@ -29,7 +29,7 @@ Result<ConfigChanges> read_config_changes(std::span<const std::string> set,
 Result<> check_topic_config_name(const std::string& name);
 
 /// Writes a note for each config that `changes` sets and that Kafka accepts, but that has no effect
-/// here. Errors: as Out::note.
+/// here, or whose unit is probably mistaken. Errors: as Out::note.
 Result<> note_idle_configs(Task& task, Session& session, const ConfigChanges& changes);
 
 /// Writes a note if `changes` sets retention.bytes or segment.bytes, and leaves the first below the

@@ -59,7 +59,7 @@ Result<ExitCode> show_replay(Task& task, Session& session, const std::string& fi
   if (view.kind == kNotesAsJson) {
     TRY(session.out.raw(task, sim::recording_as_json(recording, replay.explanation) + "\n"));
   } else if (explains) {
-    const std::string text = print_explanation(replay.outcome);
+    const std::string text = print_explanation(replay.outcome) + print_damage(replay.outcome);
     // Only the explanation of a broken promise says by itself what has happened.
     const bool is_whole = !text.empty() && replay.outcome.status == Status::kBroken;
     TRY(session.out.raw(task, is_whole ? text : headline_of(replay.outcome) + "\n" + text));

@@ -35,7 +35,7 @@ class Pump final : public RunAccess {
   Result<> announce(Task& task);
   void append_to_journal(std::string_view bytes);
   void carry_out(Task& task, const Order& order);
-  ProcessOptions options_for(Program program) const;
+  ProcessOptions options_for(const Order& order) const;
   std::string brokers_at(const std::array<uint16_t, kBrokers>& ports) const;
   std::string scratch_directory() const { return directory_ + "/scratch"; }
 
@@ -153,7 +153,7 @@ void Pump::carry_out(Task& task, const Order& order) {
     case Order::Kind::kClose:
       return sockets_.close(order.id);
     case Order::Kind::kStart:
-      if (!session_.stop.is_set()) programs_.start(task, order.id, options_for(order.program));
+      if (!session_.stop.is_set()) programs_.start(task, order.id, options_for(order));
       return;
     case Order::Kind::kKill:
       return programs_.send(order.id, Signal::kKill);
@@ -169,7 +169,8 @@ void Pump::carry_out(Task& task, const Order& order) {
   }
 }
 
-ProcessOptions Pump::options_for(Program program) const {
+ProcessOptions Pump::options_for(const Order& order) const {
+  const Program program = order.program;
   const bool is_spared = program != Program::kApplication;
   const std::string brokers = brokers_at(is_spared ? spec_.spared_ports : spec_.ports);
   ProcessOptions options{.arguments = command_, .output_to_us = spec_.is_test};
@@ -178,6 +179,12 @@ ProcessOptions Pump::options_for(Program program) const {
                          program == Program::kSetup  ? arguments_.setup
                          : program == Program::kFeed ? arguments_.feed
                                                      : arguments_.check};
+  // Its warnings must not become rows, so they are shown only if it fails.
+  if (program == Program::kSink)
+    options.arguments = {"/bin/sh", "-c",
+                         R"(exec 3>&1; said=$(/bin/sh -c "$0" 2>&1 >&3) && exit; status=$?; )"
+                         R"(printf '%s\n' "$said"; exit $status)",
+                         order.bytes};
   for (std::string& word : options.arguments)
     word = taffrail::joined(split_at(word, "{brokers}"), brokers);
   // The variables of our own commands are replaced too, so that none leads to a real cluster.

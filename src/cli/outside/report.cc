@@ -1,6 +1,7 @@
 #include "cli/outside/report.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "base/check.h"
 #include "base/text/strings.h"
@@ -53,12 +54,19 @@ json::Value run_as_json(const ReportedRun& run) {
   const std::string explanation = print_explanation(outcome);
   std::vector<std::string_view> lines = split_at(explanation, "\n");
   lines.pop_back();
+  json::Array damage;
+  for (const sim::outside::Damage& one : outcome.damage)
+    damage.emplace_back(json::Object{
+        {"kind", one.kind}, {"name", one.topic}, {"id", one.id}, {"count", one.count}});
   return json::Object{{"name", run.name},
                       {"faults", list_of(run.faults)},
                       {"result", result_name(outcome.status)},
                       {"summary", outcome.summary},
                       {"cause", null_if_empty(outcome.cause)},
                       {"explanation", list_of(lines)},
+                      {"damage", std::move(damage)},
+                      {"attempts", run.attempts},
+                      {"failures", run.failures},
                       {"remarks", list_of(outcome.remarks)},
                       {"output", list_of(outcome.output)},
                       {"journal", null_if_empty(run.journal)},
@@ -106,18 +114,25 @@ std::string row_of(const ReportedRun& run, size_t width) {
   return fmt::format("{}\n", trimmed(row));
 }
 
-std::string details_of(const Outcome& outcome) {
-  std::string text = print_explanation(outcome);
+std::string details_of(const Outcome& outcome, size_t damage_max) {
+  std::string text = print_explanation(outcome) + print_damage(outcome, damage_max);
   if (!outcome.output.empty()) text += text.empty() ? "The last output:\n" : "\nThe last output:\n";
   for (const std::string& line : outcome.output) text += fmt::format("  | {}\n", line);
   return text;
 }
 
-std::string next_steps(const FinishedRun& run, const std::vector<std::string>& faults) {
-  std::string text;
-  if (!faults.empty())
-    text = fmt::format("Run it again:  --fault {}\n",
-                       printable(taffrail::joined(faults, " --fault ", &for_shell)));
+std::string next_steps(const ReportedRun& run) {
+  std::string text, repeat;
+  if (run.attempts > 1) {
+    text = fmt::format("It has failed in {} of {} runs.\n", run.failures, run.attempts);
+    // With so many, a program that is still wrong passes about once in a hundred times.
+
+    const double passes = 1 - static_cast<double>(run.failures) / (run.attempts + 1);
+    repeat = fmt::format(" --repeat {}", std::ceil(std::log(0.01) / std::log(passes)));
+  }
+  if (!run.faults.empty())
+    text += fmt::format("Run it again:  --fault {}{}\n",
+                        printable(taffrail::joined(run.faults, " --fault ", &for_shell)), repeat);
   if (run.journal.empty()) return text;
   const std::string file = printable(for_shell(run.journal));
   if (run.crashed) return text + fmt::format("Replay it:     taffrail sim replay {}\n", file);
@@ -179,7 +194,7 @@ std::string report_as_junit(const TestReport& report) {
                                      : is_failure(status)        ? "error"
                                                                  : "skipped";
     add_case(run.name, run.took, element, run.outcome.summary,
-             details_of(run.outcome) + next_steps(run, run.faults));
+             details_of(run.outcome) + next_steps(run));
   }
   if (report.interrupted || report.status() == ExitCode::kGoalMissed)
     add_case("the plan is carried out", {}, "error", report.summary(), "");

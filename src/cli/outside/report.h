@@ -14,7 +14,11 @@ struct PlannedRun {
   std::vector<std::string> faults = {};  ///< A calm run has none.
 };
 
-struct ReportedRun : PlannedRun, FinishedRun {};
+struct ReportedRun : PlannedRun, FinishedRun {
+  /// A failure that may depend on timing is tried again. These count the first run too.
+  uint32_t attempts = 1;
+  uint32_t failures = 0;
+};
 
 struct TestReport {
   std::string command;
@@ -40,9 +44,9 @@ std::string_view result_name(Status status);
 /// The run's line in the table, with its name in a column of `width`.
 std::string row_of(const ReportedRun& run, size_t width);
 /// The explanation, and the last output of the run's programs.
-std::string details_of(const Outcome& outcome);
+std::string details_of(const Outcome& outcome, size_t damage_max = SIZE_MAX);
 /// The commands that repeat and examine a run.
-std::string next_steps(const FinishedRun& run, const std::vector<std::string>& faults);
+std::string next_steps(const ReportedRun& run);
 /// The remarks of all runs, and the summary.
 std::string closing_lines(const TestReport& report);
 std::string report_as_json(const TestReport& report);

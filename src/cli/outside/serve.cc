@@ -79,7 +79,7 @@ Result<ExitCode> serve_clients(Task& task, Session& session, const ServeArgument
   for (const std::string& remark : outcome.remarks) text += "taffrail: remark: " + remark + "\n";
   if (outcome.status != Status::kOk)
     text +=
-        "taffrail: " + outcome.summary + "\n" + print_explanation(outcome) + next_steps(run, {});
+        "taffrail: " + outcome.summary + "\n" + print_explanation(outcome) + next_steps({{}, run});
   (void)session.host.write(task, Stream::kError, text);
   if (outcome.status == Status::kBrokerBug) return ExitCode::kCrashed;
   if (run.stopped && !spec->command.empty()) return ExitCode::kInterrupted;

@@ -1,10 +1,12 @@
 // sim test: reads the command line and the input files, and writes the reports.
 #include <algorithm>
+#include <map>
 
 #include "base/text/strings.h"
 #include "cli/outside/commands.h"
-#include "cli/outside/saved_text.h"
 #include "cli/outside/test_runs.h"
+#include "cli/records/file_rows.h"
+#include "cli/records/saved_text.h"
 #include "cli/sim/outputs.h"
 #include "cli/sim/results.h"
 #include "posix/output_path.h"
@@ -19,6 +21,9 @@ constexpr uint64_t kSeedsMax = 100'000;
 
 struct TestArguments : RunArguments {
   std::vector<std::string> inputs;
+  std::vector<std::string> row_inputs;
+  std::vector<std::string> input_keys;
+  std::vector<std::string> sinks;
   std::vector<std::string> expectations;
   std::vector<std::string> ids;
   std::string dead_letters;
@@ -39,11 +44,57 @@ Result<std::pair<std::string, std::string>> topic_and_value(std::string_view fla
   return std::pair(text.substr(0, sign), text.substr(sign + 1));
 }
 
-Result<sim::outside::InputTopic> read_input_file(Task& task, Host& host, const std::string& topic,
-                                                 const std::string& file) {
-  const std::string bytes = TRY(host.read_whole_file(task, file, sim::outside::kSentBytesMax));
-  const std::string text = TRY(plain_lines(bytes));
-  return sim::outside::parse_input(topic, text);
+// A file is taken line by line, unless it is asked to have fields, or its lines cannot be records.
+Result<sim::outside::InputTopic> read_input_file(Task& task, Session& session,
+                                                 const std::string& topic, const std::string& file,
+                                                 bool has_rows, const std::string& key_field) {
+  const std::string bytes =
+      TRY(session.host.read_whole_file(task, file, sim::outside::kSentBytesMax));
+  if (!has_rows) {
+    const std::string text = TRY(plain_lines(bytes));
+    if (lower_case(file).ends_with(".csv"))
+      TRY(session.out.note(task,
+                           fmt::format("note: each line of {} is sent as it is; --input-rows {} "
+                                       "sends its rows as JSON",
+                                       printable(file), printable(topic))));
+    if (!is_indented_json(text)) return sim::outside::parse_input(topic, text);
+  }
+  const std::unique_ptr<FileRows> rows = TRY(FileRows::open(bytes, {key_field}));
+  for (const std::string& note : rows->notes())
+    TRY(session.out.note(task, fmt::format("note: {}: {}", printable(file), note)));
+  std::string lines;
+  std::vector<std::string> keys;
+  // Short cells under long names make the JSON many times as large as the file.
+  for (std::optional<FileRow> row;
+       lines.size() <= sim::outside::kSentBytesMax && (row = rows->next());) {
+    lines.append(row->value) += '\n';
+    if (row->key) keys.push_back(*std::move(row->key));
+  }
+  if (lines.size() > sim::outside::kSentBytesMax)
+    return fail(Errc::kTooLarge, "as JSON, its rows have more bytes than a run may write");
+  sim::outside::InputTopic input = TRY(sim::outside::parse_input(topic, lines));
+  input.keys = std::move(keys);
+  return input;
+}
+
+Result<std::vector<sim::outside::InputTopic>> read_inputs(Task& task, Session& session,
+                                                          const TestArguments& arguments) {
+  std::map<std::string, std::string> key_fields;
+  for (const std::string& text : arguments.input_keys)
+    if (!key_fields.insert(TRY(topic_and_value("--input-key", "TOPIC=FIELD", text))).second)
+      return fail(Errc::kInvalid, "--input-key names a topic twice");
+  for (const std::string& topic : arguments.row_inputs) key_fields.try_emplace(topic);
+  std::vector<sim::outside::InputTopic> all;
+  for (const std::string& text : arguments.inputs) {
+    const auto [topic, file] = TRY(topic_and_value("--input", "TOPIC=FILE", text));
+    const auto field = key_fields.extract(topic);
+    auto input =
+        read_input_file(task, session, topic, file, !field.empty(), field ? field.mapped() : "");
+    if (!input) return fail(input.error(), "--input " + text);
+    all.push_back(*std::move(input));
+  }
+  if (key_fields.empty()) return all;
+  return fail(Errc::kInvalid, fmt::format("no --input names {}", key_fields.begin()->first));
 }
 
 Result<std::vector<Expectation>> read_expectations(const TestArguments& arguments) {
@@ -55,15 +106,20 @@ Result<std::vector<Expectation>> read_expectations(const TestArguments& argument
     if (!promise) return fail(promise.error(), "--expect " + text);
     all.push_back({topic, *promise});
   }
-  for (const std::string& text : arguments.ids) {
-    const auto [topic, expression] = TRY(topic_and_value("--id", "TOPIC=EXPRESSION", text));
+  const auto complete = [&](std::string_view flag, std::string_view form, const std::string& text,
+                            std::string Expectation::* field) -> Result<> {
+    const auto [topic, value] = TRY(topic_and_value(flag, form, text));
     const auto expected = std::ranges::find(all, topic, &Expectation::topic);
     if (expected == all.end())
-      return fail(Errc::kInvalid, fmt::format("--id names {}, which no --expect names", topic));
-    if (!expected->id.empty())
-      return fail(Errc::kInvalid, fmt::format("--id names {} twice", topic));
-    expected->id = expression;
-  }
+      return fail(Errc::kInvalid, fmt::format("{} names {}, which no --expect names", flag, topic));
+    if (!std::exchange((*expected).*field, value).empty())
+      return fail(Errc::kInvalid, fmt::format("{} names {} twice", flag, topic));
+    return {};
+  };
+  for (const std::string& text : arguments.ids)
+    TRY(complete("--id", "TOPIC=EXPRESSION", text, &Expectation::id));
+  for (const std::string& text : arguments.sinks)
+    TRY(complete("--sink", "NAME=COMMAND", text, &Expectation::command));
   return all;
 }
 
@@ -77,12 +133,7 @@ Result<RunSpec> spec_of_test(Task& task, Session& session, const TestArguments& 
   spec.timeout = 1_s * arguments.timeout_s;
   spec.settle = 1_s * arguments.settle_s;
   spec.expectations = TRY(read_expectations(arguments));
-  for (const std::string& text : arguments.inputs) {
-    const auto [topic, file] = TRY(topic_and_value("--input", "TOPIC=FILE", text));
-    auto input = read_input_file(task, session.host, topic, file);
-    if (!input) return fail(input.error(), "--input " + text);
-    spec.inputs.push_back(*std::move(input));
-  }
+  spec.inputs = TRY(read_inputs(task, session, arguments));
   TRY(check_spec(spec));
   return spec;
 }
@@ -135,6 +186,14 @@ void add_sim_test(Subcommand parent, const sim::Model& model) {
       "test", "Run a Kafka application under faults, and report lost or doubled records");
   TestArguments& o = c.runs(&test_application);
   c.option("--input", o.inputs, "TOPIC=FILE: write each line of the file as a record (repeatable)");
+  c.option("--input-rows", o.row_inputs,
+           "TOPIC: write the rows of its file as JSON, like `produce --rows` (repeatable)");
+  c.option("--input-key", o.input_keys,
+           "TOPIC=FIELD: the same, and this field is the key (repeatable)");
+  c.option(
+      "--sink", o.sinks,
+      "NAME=COMMAND: the shell command prints results that are kept outside Kafka, one on each "
+      "line, and --expect NAME=PROMISE judges them (repeatable)");
   c.option("--expect", o.expectations,
            "TOPIC=PROMISE: at-least-once, exactly-once or latest (repeatable)");
   c.option("--id", o.ids,
@@ -156,6 +215,9 @@ void add_sim_test(Subcommand parent, const sim::Model& model) {
   c.option("--seeds", o.seeds,
            "Make a run with up to four faults for one seed, or for FIRST..END, excluding END")
       .excludes("--fault");
+  c.option("--repeat", o.options.repeat, "Make each run with faults this many times")
+      .range(1, 1000)
+      .shows_default();
   c.option("--jobs", o.options.jobs, "Make this many runs at once").range(1, 64).shows_default();
   c.flag("--keep-going", o.options.keep_going, "Continue after a failure");
   const Flag timeout =

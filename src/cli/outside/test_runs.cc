@@ -12,6 +12,9 @@ namespace taffrail::cli::outside {
 namespace {
 
 constexpr const char* kEraseLine = "\r\x1b[K";
+constexpr size_t kDamageShown = 50;
+/// For a failure that may depend on timing. Fewer suffice if none of them passes.
+constexpr uint32_t kAttemptsMax = 5, kAttemptsMin = 3;
 
 class TestRuns {
  public:
@@ -29,6 +32,7 @@ class TestRuns {
   Result<> run_all(Task& task, const std::vector<PlannedRun>& plan);
   Result<FinishedRun> run_one(Task& task, const PlannedRun& planned, const std::string& title,
                               uint64_t position);
+  void try_again(Task& task, ReportedRun& run, const std::string& title);
   void print_result(Task& task, const ReportedRun& run);
   void print(Task& task, std::string_view text);
   void show_progress(Task& task, const std::string& line);
@@ -40,6 +44,7 @@ class TestRuns {
   JournalStore store_;
   TestReport report_;
   bool halted_ = false;
+  bool has_tried_again_ = false;
   std::set<uint64_t> running_;  ///< Positions in the test. The first shows its progress.
 
   Mutex printing_;             ///< It is held while a job writes, so that lines do not mix.
@@ -90,6 +95,11 @@ std::vector<PlannedRun> TestRuns::make_plan() {
     for (const std::string& fault : usual.faults) plan.push_back({fault, {fault}});
     report_.remarks = std::move(usual.remarks);
   }
+  spec_.is_planned = spec_.faults.empty();
+  const size_t count = plan.size();
+  for (uint32_t round = 2; round <= options_.repeat; ++round)
+    for (size_t i = 0; i < count; ++i)
+      plan.push_back({fmt::format("{} ({})", plan[i].name, round), plan[i].faults});
   return plan;
 }
 
@@ -113,13 +123,37 @@ Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan) {
     if (!run || !goes_on()) return {};
     if (spec_.calm) run->outcome.behaviour = {};
     if (is_failure(run->outcome.status) && !(options_.keep_going && spec_.calm)) halted_ = true;
-    print_result(own, report_.runs[first + index] = ReportedRun{planned, *std::move(run)});
+    ReportedRun& reported = report_.runs[first + index] = ReportedRun{planned, *std::move(run)};
+    reported.failures = is_failure(reported.outcome.status) ? 1 : 0;
+    if (reported.outcome.status == Status::kBroken) try_again(own, reported, title);
+    print_result(own, reported);
     return {};
   };
   const Result<> done =
       for_each_at_once(task, session_.runtime, "outside/job", std::span(plan), options_.jobs, job);
   show_progress(task, "");
   return done;
+}
+
+// What an application does outside Kafka is not held in step by its requests.
+void TestRuns::try_again(Task& task, ReportedRun& run, const std::string& title) {
+  if (!spec_.is_planned || options_.seeds || !spec_.is_judged_outside() ||
+      std::exchange(has_tried_again_, true))
+    return;
+  RunSpec spec = spec_;
+  spec.faults = run.faults;
+  const auto on_tick = [&](Task& own, const std::string& progress) {
+    show_progress(own,
+                  fmt::format("{} has failed, and is tried again  {}", printable(title), progress));
+    return !session_.stop.is_set();
+  };
+  const auto keeps = [](Status) { return false; };
+  while (run.attempts < (run.failures == run.attempts ? kAttemptsMin : kAttemptsMax)) {
+    const Result<FinishedRun> again = run_in_worker(task, session_, spec, {on_tick, keeps, store_});
+    if (!again) return;
+    ++run.attempts;
+    run.failures += again->outcome.status == Status::kBroken ? 1 : 0;
+  }
 }
 
 Result<FinishedRun> TestRuns::run_one(Task& task, const PlannedRun& planned,
@@ -129,8 +163,16 @@ Result<FinishedRun> TestRuns::run_one(Task& task, const PlannedRun& planned,
   const Instant began = session_.runtime.now();
   // A log has no line of progress, so it is told once what a long first run is doing.
   bool owes_note = position == 0 && !session_.host.is_terminal(Stream::kError);
+  bool owes_advice = position == 0;
   const auto on_tick = [&](Task& own, const std::string& progress) {
     const int64_t seconds = (session_.runtime.now() - began).ms() / 1000;
+    if (seconds >= 5 && progress == sim::outside::kAwaitingConnection &&
+        std::exchange(owes_advice, false)) {
+      show_progress(own, "");
+      (void)session_.out.note(own,
+                              "note: the application has not connected yet; if its address is "
+                              "fixed, such as localhost:9092, add --port 9092");
+    }
     if (seconds >= 30 && std::exchange(owes_note, false))
       (void)session_.out.note(own, fmt::format("{} after {} s: {}", title, seconds, progress));
     if (position == *running_.begin())
@@ -161,7 +203,7 @@ void TestRuns::print_result(Task& task, const ReportedRun& run) {
     for (const std::string& sentence : outcome.conclusion) text += "        " + sentence + "\n";
   // A cause is explained once. The journal has the explanation of each further run.
   if (failed && (outcome.cause.empty() || explained_causes_.insert(outcome.cause).second)) {
-    for (const std::string& part : {details_of(outcome), next_steps(run, run.faults)})
+    for (const std::string& part : {details_of(outcome, kDamageShown), next_steps(run)})
       if (!part.empty()) text += "\n" + part;
     text += "\n";
   } else if (!run.journal.empty()) {

@@ -10,6 +10,7 @@ namespace taffrail::cli::outside {
 
 struct TestOptions {
   std::optional<NumberRange> seeds;
+  uint32_t repeat = 1;
   uint32_t jobs = 1;
   bool keep_going = false;
   std::string journals = kJournalDirectory;

@@ -301,9 +301,9 @@ Result<RecordSource> source_of(Task& task, Session& session, const Produce& opti
     if (encoder) TRY(encoder->encode(pattern));
     return RecordSource{std::move(pattern), nullptr};
   }
-  auto input = TRY(make_record_input(session, options, std::move(pattern), kRecordMax));
+  auto input = TRY(make_record_input(task, session, options, std::move(pattern), kRecordMax));
   if (encoder) input = encoded_input(std::move(input), std::move(encoder));
-  if (options.files.empty() && session.host.is_terminal(Stream::kInput))
+  if (options.files.empty() && options.rows.empty() && session.host.is_terminal(Stream::kInput))
     TRY(session.out.note(task, "type one record per line; press Ctrl-D to finish"));
   return RecordSource{{}, std::move(input)};
 }
@@ -443,6 +443,21 @@ void add_produce(Subcommand root) {
       .excludes("--value");
   c.flag("-Z,--tombstone", o.tombstone,
          "Send empty values as null. With only -k, send one tombstone, which deletes that key");
+  const Flag rows = c.option("--rows", o.rows,
+                             "Send each row of this file as a record in JSON. It has JSON lines, a "
+                             "JSON array, or CSV with a header; - is standard input")
+                        .not_empty("the name is empty")
+                        .completes(kFileNames);
+  for (const char* other :
+       {"FILE", "--value", "--key-separator", "--format", "--delimiter", "--tombstone"})
+    rows.excludes(other);
+  c.option("--key-field", o.row_options.key_field, "The field of each row that is its key")
+      .not_empty("the name is empty")
+      .needs("--rows")
+      .excludes("--key");
+  c.option("--text-field", o.row_options.text_fields,
+           "A column of CSV that stays text, although it has only numbers. May be repeated")
+      .needs("--rows");
   c.option("--acks", o.acks, "Acknowledgements to wait for: all, 1 (the leader) or 0 (none)")
       .shows_default()
       .completes("all 1 0");

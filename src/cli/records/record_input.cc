@@ -37,11 +37,19 @@ class FilesInput final : public RecordInput {
       if (!bytes) return fail(bytes.error(), name);
       out.record.value = *std::move(bytes);
     }
+    const std::string ending = lower_case(name.substr(std::min(name.rfind('.'), name.size())));
+    has_rows_ = has_rows_ || ending == ".jsonl" || ending == ".ndjson" || ending == ".csv" ||
+                ending == ".tsv" ||
+                (ending == ".json" && trimmed(*out.record.value).starts_with('['));
     out.number = ++read_;
     return out;
   }
   std::string where_it_stopped() const override {
     return fmt::format("{} of {} were read", read_, count_of(files_.size(), "file"));
+  }
+  std::vector<std::string> notes() const override {
+    if (!has_rows_) return {};
+    return {"each file was sent as one record; --rows FILE sends a record for each of its rows"};
   }
 
  private:
@@ -50,6 +58,35 @@ class FilesInput final : public RecordInput {
   const client::Record pattern_;
   const ByteCount record_max_;
   size_t read_ = 0;
+  bool has_rows_ = false;
+};
+
+class RowsInput final : public RecordInput {
+ public:
+  RowsInput(std::unique_ptr<FileRows> rows, client::Record pattern)
+      : rows_(std::move(rows)), pattern_(std::move(pattern)) {}
+
+  Result<std::optional<InputRecord>> next(Task&) override {
+    std::optional<FileRow> row = rows_->next();
+    if (!row) return std::nullopt;
+    ++read_;
+    // An array may have all its rows in one line.
+    name_ = row->line == std::exchange(line_, row->line) ? fmt::format("row {}", read_)
+                                                         : fmt::format("line {}", line_);
+    InputRecord out{pattern_, {}, name_, read_};
+    if (row->key) out.record.key = std::move(row->key);
+    out.record.value = std::move(row->value);
+    return out;
+  }
+  std::string where_it_stopped() const override { return "The file was read up to " + name_; }
+  std::vector<std::string> notes() const override { return rows_->notes(); }
+
+ private:
+  const std::unique_ptr<FileRows> rows_;
+  const client::Record pattern_;
+  uint64_t read_ = 0;
+  size_t line_ = 0;
+  std::string name_;
 };
 
 /// Records that one delimiter ends, each with the fields of a format.
@@ -87,9 +124,10 @@ class PiecesInput final : public RecordInput {
         saved_.windows_lines = true;
         text.remove_suffix(1);
       }
-      ++read_;
-      if (!skips_blank_ || text.find_first_not_of(" \t\r\n") != std::string_view::npos) break;
+      if (++read_ == 1) opens_json_ = trimmed(text) == "[" || trimmed(text) == "{";
+      if (!skips_blank_ || !trimmed(text).empty()) break;
     }
+    if (text.empty() && !tombstones_) ++empty_;
     InputRecord out{pattern_, {}, name(read_), read_};
     const Result<> filled = fill(text, out);
     if (!filled) return fail(filled.error(), out.name);
@@ -112,6 +150,12 @@ class PiecesInput final : public RecordInput {
     if (blank_ > 0)
       notes.push_back(fmt::format("{} {} skipped", count_of(blank_, "blank line"),
                                   blank_ == 1 ? "was" : "were"));
+    if (opens_json_ && lines_)
+      notes.emplace_back("each line of this JSON was sent as a record; --rows - sends its values");
+    if (empty_ > 0 && lines_)
+      notes.push_back(fmt::format("{} sent as {}",
+                                  count_of(empty_, "blank line") + (empty_ == 1 ? " was" : " were"),
+                                  empty_ == 1 ? "an empty record" : "empty records"));
     if (without_key_ > 0)
       notes.push_back(fmt::format("{} had no key separator, and {} without a key",
                                   count_of(without_key_, "line"),
@@ -193,6 +237,8 @@ class PiecesInput final : public RecordInput {
   uint64_t read_ = 0;
   uint64_t without_key_ = 0;
   uint64_t blank_ = 0;
+  uint64_t empty_ = 0;
+  bool opens_json_ = false;
   SavedAs saved_;
 };
 
@@ -221,10 +267,19 @@ Result<RecordFormat> input_format(const std::string& text, std::string& delimite
 
 }  // namespace
 
-Result<std::unique_ptr<RecordInput>> make_record_input(Session& session,
+Result<std::unique_ptr<RecordInput>> make_record_input(Task& task, Session& session,
                                                        const InputOptions& options,
                                                        client::Record pattern,
                                                        ByteCount record_max) {
+  if (!options.rows.empty()) {
+    const std::string bytes =
+        options.rows == "-"
+            ? TRY(PieceReader(session.host, kRowsFileBytesMax).rest(task))
+            : TRY(session.host.read_whole_file(task, options.rows, kRowsFileBytesMax));
+    auto rows = FileRows::open(bytes, options.row_options);
+    if (!rows) return fail(rows.error(), "--rows " + printable(options.rows));
+    return std::make_unique<RowsInput>(*std::move(rows), std::move(pattern));
+  }
   if (!options.files.empty())
     return std::make_unique<FilesInput>(session, options.files, std::move(pattern), record_max);
   std::string delimiter = "\n";

@@ -1,5 +1,5 @@
-// Where `taffrail produce` gets its records: lines, pieces between other delimiters, a format, or
-// whole files.
+// Where `taffrail produce` gets its records: lines, pieces between other delimiters, a format,
+// whole files, or the rows of a file.
 #pragma once
 
 #include <memory>
@@ -8,12 +8,15 @@
 #include <vector>
 
 #include "cli/command.h"
+#include "cli/records/file_rows.h"
 #include "client/record.h"
 
 namespace taffrail::cli {
 
 struct InputOptions {
   std::vector<std::string> files;  ///< Each is a record; "-" is standard input.
+  std::string rows;                ///< A file whose rows are the records; "-" is standard input.
+  RowOptions row_options;
   std::string key_separator;       ///< Empty: lines have no keys.
   std::string format;              ///< See record_format.h. Empty: each line is a record.
   std::string delimiter;           ///< Ends a record. Empty: the end of `format`, or a line feed.
@@ -41,8 +44,8 @@ class RecordInput {
 };
 
 /// Creates the input that `options` select. Each record is `pattern`, filled in from the input.
-/// Errors: kInvalid for options that make no sense.
-Result<std::unique_ptr<RecordInput>> make_record_input(Session& session,
+/// Errors: kInvalid for options that make no sense; those of FileRows::open().
+Result<std::unique_ptr<RecordInput>> make_record_input(Task& task, Session& session,
                                                        const InputOptions& options,
                                                        client::Record pattern,
                                                        ByteCount record_max);

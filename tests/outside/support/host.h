@@ -34,6 +34,7 @@ class FakeHost {
   Outcome pump_to_end();
 
   std::map<Program, Main> programs;
+  std::function<std::vector<std::string>()> sink_rows;  ///< What the command of a sink prints.
   bool kills_processes = true;  ///< False: SIGKILL ends only a wrapper, as with `docker run`.
   std::string journal;
   std::vector<std::string> said;

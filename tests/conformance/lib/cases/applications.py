@@ -37,7 +37,7 @@ EXAMPLES = {
     "auto_commit": Example("python", AT_LEAST_ONCE, "commit-before-write"),
     "no_rewind": Example("python", EXACTLY_ONCE, "abort-without-rewind"),
     "retries": Example("python", UPLOAD_ONCE, "retry-without-idempotence", (ORDERS,)),
-    "counter": Example("python", COUNTS, "redelivery"),
+    "counter": Example("python", COUNTS, "lost-or-repeated"),
     "no_flush": Example("go", AT_LEAST_ONCE, "commit-before-write"),
     "ignored_errors": Example("go", AT_LEAST_ONCE, "ignored-write-error"),
     "shutdown": Example("go", AT_LEAST_ONCE, "commit-on-shutdown"),

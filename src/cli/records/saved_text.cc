@@ -1,4 +1,4 @@
-#include "cli/outside/saved_text.h"
+#include "cli/records/saved_text.h"
 
 #include <algorithm>
 #include <bit>
@@ -7,7 +7,7 @@
 #include "base/text/utf8.h"
 #include "cli/records/input.h"
 
-namespace taffrail::cli::outside {
+namespace taffrail::cli {
 namespace {
 
 Result<std::string> utf8_of_utf16(std::string_view bytes) {
@@ -47,13 +47,25 @@ Result<std::string> plain_lines(std::string_view bytes) {
     // Files that were joined have a mark on later lines too.
     while (saved_as(line).byte_order_mark) line.remove_prefix(3);
     if (!is_utf8(line) || line.contains('\0'))
-      return fail(Errc::kInvalid, fmt::format("line {} is not text in UTF-8; save the file as "
-                                              "UTF-8, or write other bytes with --feed",
-                                              number));
-    if (!trimmed(line).empty()) text += line;
-    text += '\n';
+      return fail(Errc::kInvalid,
+                  fmt::format("line {} is not text in UTF-8; save the file as UTF-8", number));
+    text.append(line) += '\n';
   }
   return text;
 }
 
-}  // namespace taffrail::cli::outside
+std::optional<std::string> utf8_of_western_text(std::string_view bytes) {
+  // The characters from 0x80 on. Windows-1252 leaves five of them unused.
+  constexpr std::u16string_view kBeyondLatin = u"€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
+  if (saved_as(bytes).utf16 || is_utf8(bytes)) return std::nullopt;
+  std::string text;
+  for (; !bytes.empty(); bytes.remove_prefix(1)) {
+    const auto byte = static_cast<uint8_t>(bytes[0]);
+    const uint32_t character = byte >= 0x80 && byte < 0xa0 ? kBeyondLatin[byte - 0x80U] : byte;
+    if (byte >= 0x80 && (character == '?' || character_size(bytes) > 1)) return std::nullopt;
+    append_utf8(text, character);
+  }
+  return text;
+}
+
+}  // namespace taffrail::cli

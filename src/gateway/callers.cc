@@ -156,7 +156,11 @@ Callers::LoginPtr Callers::anonymous() {
 Outcome<Callers::LoginPtr> Callers::identify(Task& task, const Endpoint& peer,
                                              std::string_view authorization, bool is_reading) {
   if (!needs_login_) return anonymous();
-  const Credentials credentials = TRY(credentials_of(authorization));
+  const Outcome<Credentials> given = credentials_of(authorization);
+  // A request without the header only asks for the challenge.
+  if (!given && !authorization.empty())
+    audit_.failed_login({"", peer.host}, "gateway", "", given.error().message);
+  const Credentials credentials = TRY(given);
   // A name is not empty and has no colon, so different credentials give different texts.
   const std::string key =
       crypto::hmac(crypto::Hash::kSha256, hash_key_, credentials.user + ":" + credentials.secret);

@@ -46,33 +46,42 @@ void AuditLog::refusal(const Client& client, std::string_view request, std::stri
 
 void AuditLog::change(const Client& client, std::string_view request, std::string_view what) {
   ++counts_.changes;
-  runtime_.log().info("audit", "change {} request={}: {}", audited_client(client), request, what);
+  if (recent_of(Kind::kChange).admits(client.principal, request))
+    write(Kind::kChange,
+          fmt::format("change {} request={}: {}", audited_client(client), request, what));
+  else
+    ++counts_.lost_lines;
 }
 
 void AuditLog::write(Kind kind, std::string_view line) {
-  runtime_.log().write(kind == Kind::kLogin ? LogLevel::kInfo : LogLevel::kWarn, "audit", line);
+  const bool is_permitted = kind == Kind::kLogin || kind == Kind::kChange;
+  runtime_.log().write(is_permitted ? LogLevel::kInfo : LogLevel::kWarn, "audit", line);
 }
 
 bool AuditLog::Recent::admits(std::string_view source_name, std::string_view request) {
-  if (repeats.size() >= kAllAuditLinesMax) {
+  if (lines >= kAllAuditLinesMax) {
     ++sources["various clients"].lost;
     return false;
   }
   Source& source = sources[escaped(source_name)];
   const bool is_among_first = ++source.lines_by_request[std::string(request)] <= kLinesOfRequest;
   const bool is_admitted = ++source.lines <= kLinesMax || is_among_first;
-  if (!is_admitted) ++source.lost;
+  ++(is_admitted ? lines : source.lost);
   return is_admitted;
 }
 
-void AuditLog::write_once(Kind kind, std::string_view source, std::string_view request,
-                          std::string line) {
+AuditLog::Recent& AuditLog::recent_of(Kind kind) {
   if (recent_.empty())
     spawn_([this](Task& task) {
       (void)runtime_.sleep_for(task, kInterval);
       end_interval();
     });
-  Recent& recent = recent_[kind];
+  return recent_[kind];
+}
+
+void AuditLog::write_once(Kind kind, std::string_view source, std::string_view request,
+                          std::string line) {
+  Recent& recent = recent_of(kind);
   if (const auto it = recent.repeats.find(line); it != recent.repeats.end()) {
     ++it->second;
   } else if (recent.admits(source, request)) {
@@ -91,8 +100,8 @@ void AuditLog::end_interval() {
     if (kind == Kind::kWarning && on_warning_) on_warning_(recent.repeats.begin()->first);
     for (const auto& [name, source] : recent.sources)
       if (source.lost > 0)
-        runtime_.log().warn("audit", "{} more logins and refusals were not written for {}",
-                            source.lost, name);
+        runtime_.log().warn("audit", "{} more {} were not written for {}", source.lost,
+                            kind == Kind::kChange ? "changes" : "logins and refusals", name);
   }
 }
 

@@ -23,8 +23,8 @@ class AuditLog {
   /// The first login or refusal of its kind is written at once. Its repetitions are counted, and
   /// written as one line after this time.
   static constexpr Duration kInterval = 10_s;
-  /// The different logins, and the different refusals, of one principal in one interval. Failed
-  /// logins count by address, since their names are only claimed.
+  /// The lines of each kind for one principal in one interval. Failed logins count by address,
+  /// since their names are only claimed.
   static constexpr size_t kLinesMax = 200;
   /// Beyond that, each kind of request still gets so many lines, so that a flood of one kind hides
   /// no other.
@@ -58,14 +58,14 @@ class AuditLog {
   /// `request` is one of a fixed set of names. `right` and `reason` are escaped already.
   void refusal(const Client& client, std::string_view request, std::string_view right,
                std::string_view reason, bool enforced);
-  /// Each change has a line. `what` is a phrase whose names are escaped already, such as
-  /// "set the SCRAM-SHA-256 password of billing".
+  /// Equal changes are not merged, because their order matters. `what` is a phrase whose names are
+  /// escaped already, such as "set the SCRAM-SHA-256 password of billing".
   void change(const Client& client, std::string_view request, std::string_view what);
 
   const Counts& counts() const { return counts_; }
 
  private:
-  enum class Kind : uint8_t { kLogin, kFailedLogin, kRefusal, kWarning };
+  enum class Kind : uint8_t { kLogin, kFailedLogin, kRefusal, kWarning, kChange };
   /// A principal or an address.
   struct Source {
     size_t lines = 0;
@@ -73,12 +73,15 @@ class AuditLog {
     uint64_t lost = 0;
   };
   struct Recent {
+    uint64_t lines = 0;
     std::map<std::string, uint64_t> repeats;  ///< By line.
     std::map<std::string, Source> sources;
 
     /// Counts a new line as written or as lost.
     bool admits(std::string_view source_name, std::string_view request);
   };
+  /// Begins an interval if none is running.
+  Recent& recent_of(Kind kind);
   void write_once(Kind kind, std::string_view source, std::string_view request, std::string line);
   void write(Kind kind, std::string_view line);
   void end_interval();

@@ -294,6 +294,20 @@ TEST_F(Rights, RepeatedRefusalsAreCountedIntoOneLine) {
   EXPECT_EQ(lines_with("7 more logins and refusals were not written"), 1u);
 }
 
+TEST_F(Rights, AFloodOfChangesIsCutShortAndHidesNoOtherRequest) {
+  set_rules({allow_on_cluster(kAll)});
+  DeleteTopicsRequest absent;
+  for (size_t i = 0; i < Audit::kLinesMax + 7; ++i) absent.topic_names.push_back(std::to_string(i));
+  ask(absent, 4);
+  const CreateAclsRequest create{{{2, "t", 3, "User:b", "*", 4, 3}}};
+  for (int i = 0; i < 2; ++i) ask(create, 3);
+  world.run_for(Audit::kInterval);
+  EXPECT_EQ(lines_with("request=DeleteTopics: delete topic"), Audit::kLinesMax);
+  EXPECT_EQ(lines_with("7 more changes were not written for User:ANONYMOUS"), 1u);
+  EXPECT_EQ(lines_with("request=CreateAcls: add the rule"), 2u);
+  EXPECT_EQ(lines_with("(repeated"), 0u);
+}
+
 TEST(AclModes, WarnOnlyLogsExceptForChangesOfRules) {
   RuledBroker b(security::AclMode::kWarn);
   EXPECT_EQ(codes_in(b.ask(produce_to({"t"}), 9)), Codes{});

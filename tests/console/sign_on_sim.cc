@@ -142,6 +142,28 @@ TEST_F(SingleSignOn, RefusesWhatWasNotIssuedForThisLogin) {
   EXPECT_EQ(w.get("/topics", log_in()).status, 200);
 }
 
+TEST_F(SingleSignOn, AuditsEveryRefusedLogin) {
+  const auto audit_of = [&](const http::Request& request) {
+    w.warnings.clear();
+    EXPECT_EQ(w.send(request).status, 401);
+    return w.warnings;
+  };
+  const auto fails_by = [](const char* reason) {
+    return testing::AllOf(HasSubstr("failed-login"), HasSubstr(reason));
+  };
+  EXPECT_THAT(audit_of({"POST", "/api/v1/sso/session", "Verifier x"}), fails_by("VERIFIER"));
+  EXPECT_THAT(audit_of({"GET", "/topics", "Basic x"}), fails_by("USER:PASSWORD"));
+  EXPECT_EQ(audit_of({"GET", "/topics"}), "");
+  claims = R"(,"nonce":"x")";
+  EXPECT_THAT(audit_of(callback()), fails_by("the nonce"));
+  claims = "";
+  const http::Request request = callback();
+  grant = fmt::format(R"(,"id_token":"{}")", Issuer{"two"}.sign(R"({"alg":"EdDSA"})", "{}"));
+  EXPECT_THAT(audit_of(request), fails_by("signature"));
+  refusal = http::Response{400, R"({"error":"invalid_grant"})"};
+  EXPECT_THAT(audit_of(request), fails_by("no longer accepts"));
+}
+
 TEST_F(SingleSignOn, RefusesAProviderThatNamesAnotherIssuerOrAnUnsafeAddress) {
   const auto warning = [&] {
     w.restart_gateway(0);

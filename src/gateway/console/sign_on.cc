@@ -36,20 +36,27 @@ Outcome<json::Object> SignOn::begin(Task& task, const Call& call) {
 }
 
 Outcome<json::Object> SignOn::finish(Task& task, const Call& call) {
+  const auto audited = [&](Refusal why) {
+    if (why.code == 401)
+      callers_.audit().failed_login({"", call.request.peer.host}, "gateway", "SSO", why.message);
+    return std::unexpected(std::move(why));
+  };
   const std::string& header = call.request.authorization;
   const std::string verifier =
       header.starts_with(kVerifierScheme) ? header.substr(kVerifierScheme.size()) : "";
   if (from_base64(verifier, Base64::kUrl).value_or("").size() != kVerifierBytes)
-    return refuse(401, "The header Authorization must have the form \"Verifier VERIFIER\".");
+    return audited({401, "The header Authorization must have the form \"Verifier VERIFIER\"."});
   Provider::Callback callback{call.text("state").value_or(""), call.text("code").value_or(""),
                               call.text("iss"), call.text("error").value_or("")};
   if (const auto detail = call.text("error_description"))
     append_item(callback.error, *detail, ": ");
 
   const FairTurns::Held turn = TRY(take_turn(task, call));
+  Outcome<Tokens> redeemed = provider_.redeem(task, origin_of_console(call), verifier, callback);
+  if (!redeemed) return audited(redeemed.error());
   const auto signed_on = std::make_shared<SignedOn>();
   Tokens& tokens = signed_on->tokens;
-  tokens = TRY(provider_.redeem(task, origin_of_console(call), verifier, callback));
+  tokens = *std::move(redeemed);
   const std::string authorization = "Bearer " + tokens.bearer;
   const auto login = callers_.identify(task, call.request.peer, authorization, false);
   if (!login && login.error().code == 401)

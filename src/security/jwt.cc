@@ -179,6 +179,13 @@ std::optional<WallTime> time_of_issue(const Json& claims) {
   return std::nullopt;
 }
 
+// OpenID Connect pairs email and phone_number with such a claim. Some issuers quote its value, and
+// many omit it.
+bool is_unverified(const Json& claims, const std::string& name) {
+  const Json* verified = claims.find(name + "_verified");
+  return verified != nullptr && *verified != Json(true) && *verified != Json("true");
+}
+
 Result<Identity> identity_of(const Json& claims, const OauthConfig& config, WallTime now) {
   const std::string issuer = text_of(claims, "iss");
   if (!config.any_issuer && (issuer.empty() || issuer != config.issuer))
@@ -194,6 +201,9 @@ Result<Identity> identity_of(const Json& claims, const OauthConfig& config, Wall
   const std::string subject = text_of(claims, config.subject_claim);
   if (subject.empty() || subject.size() > kSubjectBytesMax)
     return refuse(fmt::format("the token has no valid {} claim", config.subject_claim));
+  if (is_unverified(claims, config.subject_claim))
+    return refuse(fmt::format("the issuer has not verified the token's {} claim {}",
+                              config.subject_claim, shown(subject)));
   std::vector<std::string> groups = TRY(groups_in(claims, config.groups_claim));
   return Identity{.principal = std::string(kUserPrefix) + subject,
                   .method = std::string(name_of(Mechanism::kOauthBearer)),
@@ -282,7 +292,9 @@ Result<IdToken> TokenKeys::verify_id(std::string_view token, const SsoConfig& cl
     return jwt::refuse("the token was issued to another client");
   IdToken id{subject, subject, jwt::text_of(claims, "nonce"), *jwt::time_of(claims, "exp")};
   for (const char* field : {"email", "preferred_username"})
-    if (std::string name = jwt::text_of(claims, field); !name.empty()) id.name = std::move(name);
+    if (std::string name = jwt::text_of(claims, field);
+        !name.empty() && !jwt::is_unverified(claims, field))
+      id.name = std::move(name);
   return id;
 }
 

@@ -125,6 +125,31 @@ TEST(Jwt, IssuerAudienceAndTimesMustFit) {
   EXPECT_THAT(with("kafka", std::string(kTokenBytesMax, 'x')), HasSubstr("too long"));
 }
 
+TEST(Jwt, AnUnverifiedAddressNamesNoUser) {
+  const Issuer issuer{"one"};
+  const TokenKeys keys = TokenKeys::parse(issuer.key_set()).value();
+  const auto token = [&](const std::string& more) {
+    return issuer.sign(
+        R"({"iss":"https://issuer","aud":"kafka","sub":"a","exp":2000,"email":"a@b")" + more + "}");
+  };
+  OauthConfig by_email = Issuer::config();
+  by_email.subject_claim = "email";
+  const SsoConfig console{.issuer = "https://issuer", .client_id = "kafka"};
+  const WallTime now{1'000'000};
+  for (const char* more : {"", R"(,"email_verified":true)", R"(,"email_verified":"true")"}) {
+    EXPECT_EQ(keys.verify(token(more), by_email, now).value().principal, "User:a@b");
+    EXPECT_EQ(keys.verify_id(token(more), console, now).value().name, "a@b");
+  }
+  for (const std::string value : {"false", R"("false")", "0", "null"}) {
+    const std::string unverified = token(R"(,"email_verified":)" + value);
+    EXPECT_EQ(outcome(issuer.key_set(), unverified), "User:a");
+    EXPECT_EQ(keys.verify_id(unverified, console, now).value().name, "a");
+    const auto identity = keys.verify(unverified, by_email, now);
+    ASSERT_FALSE(identity) << value;
+    EXPECT_THAT(identity.error().message, HasSubstr("has not verified the token's email"));
+  }
+}
+
 TEST(Jwt, ASetWithoutAUsableKeyIsAnError) {
   std::string off_curve = kP256;
   char& digit = off_curve[off_curve.size() - 9];

@@ -85,6 +85,32 @@ TEST_F(BoundedTopics, AnInheritedValueCounts) {
   EXPECT_NE(create({"v"}), "");
 }
 
+TEST_F(BoundedTopics, ALimitOnRetentionBoundsTheConfigsThatDelayIt) {
+  const std::string ahead = "message.timestamp.after.max.ms";
+  const std::string century = "3155760000000";
+  limit("", "segment.ms=1s..");
+  limit(".t", "retention.ms=1h..2h|30d,cleanup.policy=delete");
+  EXPECT_EQ(create({.name = "t", .configs = {{"retention.ms", "3600000"}}}), "");
+  EXPECT_EQ(alter({ahead, Edit::kSet, century}),
+            "The topic would have message.timestamp.after.max.ms=3155760000000, which delays its "
+            "retention, but taffrail.topic.limits.t has retention.ms=1h..2h|30d and so allows only "
+            "message.timestamp.after.max.ms=..2592000000");
+  EXPECT_EQ(alter({ahead, Edit::kSet, "2592000000"}), "");
+  EXPECT_NE(alter({"segment.ms", Edit::kSet, "2592000001"}), "");
+  EXPECT_NE(create({.name = "t2", .configs = {{"retention.ms", "3600000"}, {ahead, century}}}), "");
+  EXPECT_EQ(create({.name = "u", .configs = {{ahead, century}}}), "");
+
+  limit(".t", "retention.ms=..1h,retention.bytes=..1MiB");
+  EXPECT_EQ(alter({"segment.ms", Edit::kSet, "604800000"}), "") << "the default stays allowed";
+  EXPECT_NE(alter({"segment.bytes", Edit::kSet, "1073741825"}), "");
+  limit(".t", "local.retention.ms=..1h");
+  EXPECT_NE(alter({ahead, Edit::kSet, century}), "");
+  limit(".t", "retention.ms=..1h," + ahead + "=..");
+  EXPECT_EQ(alter({ahead, Edit::kSet, century}), "");
+  limit(".t", "retention.ms=..1h|-1");
+  EXPECT_EQ(alter({"segment.ms", Edit::kSet, century}), "");
+}
+
 TEST_F(BoundedTopics, AnOlderTopicIsJudgedOnlyByWhatChanges) {
   EXPECT_EQ(create({.name = "t", .partition_count = 5, .configs = {{"retention.ms", "-1"}}}), "");
   limit("", "retention.ms=..9,partitions=..2");

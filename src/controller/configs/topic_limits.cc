@@ -22,6 +22,19 @@ constexpr TopicConfigKey kTopicCounts[] = {
     {"replicas", ConfigType::kInt, "", "", true, "", 1},
     {kTotalPartitions, ConfigType::kInt, "", "", true, "", 0}};
 
+/// A record outlasts `retention` by as much as the value of `config`. The two have the same unit.
+struct RetentionDelay {
+  std::string_view retention;
+  std::string_view config;
+};
+constexpr RetentionDelay kRetentionDelays[] = {
+    {"retention.ms", "message.timestamp.after.max.ms"},
+    {"retention.ms", "segment.ms"},
+    {"retention.bytes", "segment.bytes"},
+    {"local.retention.ms", "message.timestamp.after.max.ms"},
+    {"local.retention.ms", "segment.ms"},
+    {"local.retention.bytes", "segment.bytes"}};
+
 const TopicConfigKey* find_bounded_key(std::string_view name) {
   const TopicConfigKey* count = find_setting(kTopicCounts, name);
   return count != nullptr ? count : find_topic_config_key(name);
@@ -68,6 +81,14 @@ Result<std::pair<int64_t, int64_t>> read_allowed_range(const TopicConfigKey& key
                 fmt::format("{}: \"{:.64}\" must be LEAST..MOST, with the smaller end first",
                             key.name, text));
   return std::pair(least, most);
+}
+
+int64_t largest_allowed(const TopicConfigKey& key, std::string_view allowed) {
+  int64_t largest = 0;
+  for (const std::string_view choice : split_at(allowed, "|"))
+    if (const auto range = read_allowed_range(key, choice))
+      largest = std::max(largest, range->second);
+  return largest;
 }
 
 bool is_allowed_value(const TopicConfigKey& key, std::string_view allowed, std::string_view value) {
@@ -182,13 +203,28 @@ Result<> TopicLimits::admit_value(std::string_view topic, std::string_view name,
 
 Result<> TopicLimits::admit_config(std::string_view topic, const TopicConfigKey& key,
                                    const ConfigMap& set) const {
-  if (const auto own = set.find(key.name); own != set.end())
-    return admit_value(topic, key.name, own->second);
   const auto shared = inherited_.find(key.name);
-  return admit_value(
-      topic, key.name,
-      shared == inherited_.end() ? key.default_value : std::string_view(shared->second),
-      " by default");
+  const std::string_view standard =
+      shared == inherited_.end() ? key.default_value : std::string_view(shared->second);
+  const auto own = set.find(key.name);
+  if (own == set.end()) return admit_value(topic, key.name, standard, " by default");
+  TRY(admit_value(topic, key.name, own->second));
+  for (const auto& [retention, config] : kRetentionDelays) {
+    if (config != key.name) continue;
+    for (const Tenant* tenant : tenants_of(topic)) {
+      if (tenant->allowed.contains(config)) break;
+      const auto limit = tenant->allowed.find(retention);
+      if (limit == tenant->allowed.end()) continue;
+      const int64_t most = std::max(largest_allowed(*find_bounded_key(retention), limit->second),
+                                    config_number(standard));
+      if (config_number(own->second) <= most) break;
+      return fail(Errc::kRefused,
+                  fmt::format("The topic would have {0}={1:.64}, which delays its retention, but "
+                              "{2} has {3}={4} and so allows only {0}=..{5}",
+                              config, own->second, tenant->config, retention, limit->second, most));
+    }
+  }
+  return {};
 }
 
 int64_t& TopicLimits::total_of(std::string_view prefix) {
@@ -207,6 +243,7 @@ Result<> TopicLimits::admit_topic(const TopicRecord& topic) {
     for (const auto& [name, allowed] : tenant->allowed)
       if (const TopicConfigKey* key = find_topic_config_key(name))
         TRY(admit_config(topic.name, *key, topic.configs));
+  TRY(admit_configs(topic.name, {}, topic.configs));
   TRY(admit_value(topic.name, "replicas",
                   std::to_string(topic.partitions.front().replicas.size())));
   return admit_partitions(topic.name, 0, std::ssize(topic.partitions));

@@ -3,7 +3,8 @@
 // The cluster config taffrail.topic.limits.PREFIX bounds the topics whose names begin with PREFIX,
 // and taffrail.topic.limits bounds all. Its value is a list of NAME=ALLOWED, such as
 // "partitions=..12,retention.ms=1h..7d|-1". For each name the longest prefix that bounds it
-// decides, except that total.partitions holds for every prefix.
+// decides, except that total.partitions holds for every prefix. A maximum of a retention also
+// bounds the configs that delay it, unless the same or a longer prefix bounds them by name.
 //
 // The controller checks the limits, so they hold for every request and every principal. Only what
 // a request changes is checked, so a topic that is older than a limit stays usable.

@@ -206,6 +206,25 @@ TEST_F(SingleSignOn, ASessionEndsIfItsRenewalIsRefusedOrNamesAnotherUser) {
   EXPECT_EQ(w.noted("gateway.session_end"), 2u);
 }
 
+TEST_F(SingleSignOn, OnlyAnErrorAboutTheUserEndsASession) {
+  const auto status_after = [&](int status, std::string_view error) {
+    const std::string session = log_in();
+    w.world.run_for(200_s);
+    refusal = http::Response{status, fmt::format(R"({{"error":"{}"}})", error)};
+    const int seen = w.get("/topics", session).status;
+    refusal.reset();
+    w.world.run_for(10_s);
+    EXPECT_EQ(w.get("/topics", session).status, seen == 401 ? 401 : 200) << error;
+    return seen;
+  };
+  for (const char* error : {"interaction_required", "consent_required", "access_denied"})
+    EXPECT_EQ(status_after(400, error), 401) << error;
+  EXPECT_EQ(status_after(403, "mfa_required"), 401);
+  EXPECT_EQ(status_after(401, "invalid_client"), 503);
+  EXPECT_EQ(status_after(400, "temporarily_unavailable"), 503);
+  EXPECT_EQ(status_after(429, "too_many_requests"), 503);
+}
+
 TEST_F(SingleSignOn, ARenewalDoesNotUndoALogout) {
   const std::string session = log_in();
   w.world.run_for(60_s);

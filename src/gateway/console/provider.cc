@@ -94,6 +94,19 @@ Result<std::string> endpoint(const json::Value& document, std::string_view name,
   return fail(Errc::kInvalid, fmt::format("its {} {} does not use https", name, given));
 }
 
+/// Providers add errors of their own about a user, such as mfa_required, so the others are listed.
+bool is_about_user(int status, std::string_view error) {
+  constexpr std::string_view kAboutClientOrProvider[] = {
+      "invalid_client",          "unauthorized_client",
+      "invalid_request",         "invalid_scope",
+      "invalid_target",          "invalid_resource",
+      "unsupported_grant_type",  "server_error",
+      "temporarily_unavailable", "slow_down"};
+  if (error == "invalid_grant") return true;
+  return (status == 400 || status == 401 || status == 403) && !error.empty() &&
+         std::ranges::count(kAboutClientOrProvider, error) == 0;
+}
+
 std::unexpected<Refusal> failed(std::string_view why) {
   return refuse(401, fmt::format("The single sign-on has failed: {}.", why));
 }
@@ -194,7 +207,9 @@ Outcome<json::Value> Provider::post(Task& task, const Metadata& known, const std
   json::Value answer = oidc::parsed(response->body);
   if (response->status == 200) return answer;
   const std::string error = oidc::text(answer, "error");
-  if (error == "invalid_grant") return oidc::failed("the provider no longer accepts this login");
+  if (oidc::is_about_user(response->status, error))
+    return oidc::failed(
+        fmt::format("the provider no longer accepts this login ({})", escaped(error)));
   return unavailable(fmt::format("{} has the status {}: {} {}", url, response->status,
                                  escaped(error), escaped(oidc::text(answer, "error_description"))));
 }

@@ -416,21 +416,34 @@ void add_security_fields(const NodePlan& plan, Fields& fields) {
                                                                               : "enforce"));
 }
 
+/// Returns a warning, which may be empty. Another cluster may respond at the seeds' addresses, so
+/// only a flaw that the files prove is an error.
+Result<std::string> check_certificate_files(Task& task, Session& session, const NodeConfig& config,
+                                            const security::CredentialsPtr& credentials) {
+  NodeConfig alone = config;
+  alone.seeds.clear();
+  TRY(check_new_certificates(task, session, alone, credentials));
+  const Result<bool> compared = check_new_certificates(task, session, config, credentials);
+  if (compared) return std::string();
+  return "if the nodes that respond at cluster.seeds belong to this cluster, the start will fail, "
+         "because " +
+         compared.error().message;
+}
+
 /// Prints the effective configuration without serving. Returns kConfig if it is invalid.
 Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options) {
   const Result<NodePlan> plan = serve_config(task, session, options);
   std::optional<CredentialLoader> loader;
-  Result<security::CredentialsPtr> credentials =
+  const Result<security::CredentialsPtr> credentials =
       plan ? load_credentials(task, session, *plan, loader) : std::unexpected(plan.error());
-  if (credentials)
-    if (const auto judged = check_new_certificates(task, session, plan->config, *credentials);
-        !judged)
-      credentials = std::unexpected(judged.error());
-  if (!credentials && credentials.error().code == Errc::kInvalid) {
-    TRY(session.host.write(task, Stream::kError, error_text(credentials.error())));
+  const Result<std::string> doubt =
+      credentials ? check_certificate_files(task, session, plan->config, *credentials)
+                  : std::unexpected(credentials.error());
+  if (!doubt && doubt.error().code == Errc::kInvalid) {
+    TRY(session.host.write(task, Stream::kError, error_text(doubt.error())));
     return ExitCode::kConfig;
   }
-  if (!credentials) return std::unexpected(credentials.error());
+  if (!doubt) return std::unexpected(doubt.error());
   const NodeConfig& config = plan->config;
   const auto advertised = [](const ListenerConfig& at) {
     return (at.advertised.host.empty() ? at.bind : at.advertised).text();
@@ -448,6 +461,7 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   std::vector<std::string> warnings;
   (is_new ? refusals : warnings) = find_listener_mistakes(config);
   warnings.insert(warnings.end(), config.config_errors.begin(), config.config_errors.end());
+  if (!doubt->empty()) warnings.push_back(*doubt);
   const ClusterId generation = stored_identity(task, session.host, config.data_dirs.front())
                                    .value_or(NodeIdentity())
                                    .cluster;
@@ -564,7 +578,9 @@ void add_serve(Subcommand root) {
       .shows_default();
   c.flag("--keys", o->keys, "List all settings and exit");
   c.flag("--example", o->example, "Print an example node.toml and exit");
-  c.flag("--check", o->check, "Validate the configuration, print a summary and exit");
+  c.flag("--check", o->check,
+         "Validate the configuration, print a summary and exit. It also connects to the seeds, and "
+         "warns if they do not match");
   c.after_parsing([o](Parsed& parsed) -> Result<> {
     choose_serve_action(*o, parsed);
     return {};

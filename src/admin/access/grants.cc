@@ -49,6 +49,8 @@ bool reads_as_prefix(std::string_view name) { return name.size() > 1 && name.end
 
 class GrantedRules {
  public:
+  static constexpr size_t kOfStreamsApp = 7;
+
   explicit GrantedRules(const Grant& grant) : grant_(grant) {}
 
   void add(Operation operation, ResourceType type, const std::string& typed) {
@@ -122,7 +124,36 @@ Result<Operation> operation_on(ResourceType type, const std::string& word) {
                                           printable(word), name_of(type), fmt::join(words, ", ")));
 }
 
+Result<> RuleTally::add(const Grant& grant) {
+  uint64_t for_each_host = 0;
+  uint64_t names_bytes = 0;
+  const auto count = [&](const std::string& name, size_t operations) {
+    for_each_host += operations;
+    names_bytes += operations * name.size();
+  };
+  for (const std::string& topic : grant.consumer_of) count(topic, 1);
+  for (const std::string& topic : grant.producer_of) count(topic, 1);
+  for (const std::string& id : grant.streams_apps) count(id, GrantedRules::kOfStreamsApp);
+  for (const auto& [type, name] : grant.resources.all())
+    count(name, std::max<size_t>(grant.operations.size(), 1));
+  // Each factor is bounded before it is multiplied again, so that no product overflows.
+  const uint64_t hosts = std::max<size_t>(grant.hosts.size(), 1);
+  rules += std::min<uint64_t>(for_each_host, kRulesMax + 1) * hosts;
+  if (rules > kRulesMax)
+    return fail(Errc::kInvalid,
+                fmt::format("this makes more than the {} rules that a cluster holds; name prefixes "
+                            "instead of topics, or ranges instead of hosts",
+                            kRulesMax));
+  text_bytes += (names_bytes + for_each_host * grant.user.size()) * hosts;
+  for (const std::string& host : grant.hosts) text_bytes += for_each_host * host.size();
+  if (text_bytes <= kRulesTextMax) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("the names in these rules exceed the {} bytes that a cluster holds",
+                          kRulesTextMax));
+}
+
 Result<std::vector<Rule>> rules_of_grant(const Grant& grant) {
+  TRY(RuleTally().add(grant));
   GrantedRules rules(grant);
   for (const std::string& topic : grant.consumer_of)
     rules.add(Operation::kRead, ResourceType::kTopic, topic);

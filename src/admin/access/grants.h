@@ -1,6 +1,7 @@
 // The flags of `taffrail acl`, the rules that they stand for, and the reverse. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,8 +48,17 @@ std::string principal_of(std::string_view typed);
 /// Errors: kInvalid for an unknown operation, and for one that `type` does not have.
 Result<security::Operation> operation_on(security::ResourceType type, const std::string& word);
 
+/// Counts the rules of grants without making them. A rule that is named twice counts twice.
+struct RuleTally {
+  uint64_t rules = 0;
+  uint64_t text_bytes = 0;
+
+  /// Errors: kInvalid once the sums exceed what a cluster holds.
+  Result<> add(const Grant& grant);
+};
+
 /// The rules, sorted and distinct. Errors: kInvalid if the flags name no right, or contradict each
-/// other.
+/// other; as RuleTally::add().
 Result<std::vector<security::Rule>> rules_of_grant(const Grant& grant);
 /// Errors: kInvalid if the rule could never apply, because of its principal, topic or host.
 Result<> check_that_rule_can_apply(const security::Rule& rule);

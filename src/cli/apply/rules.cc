@@ -15,7 +15,7 @@ namespace {
 
 using security::Rule;
 
-Result<std::vector<Rule>> read_grant(const YamlNode& entry) {
+Result<admin::Grant> read_grant(const YamlNode& entry) {
   admin::Grant grant;
   admin::NamedResources& on = grant.resources;
   const std::pair<const char*, std::vector<std::string>*> lists[] = {
@@ -42,6 +42,11 @@ Result<std::vector<Rule>> read_grant(const YamlNode& entry) {
   on.cluster = TRY(entry["cluster"].flag());
   grant.deny = TRY(entry["deny"].flag());
   grant.literal = TRY(entry["literal"].flag());
+  return grant;
+}
+
+Result<std::vector<Rule>> read_rules(const YamlNode& entry) {
+  const admin::Grant grant = TRY(read_grant(entry));
   const std::vector<Rule> rules = TRY(entry.blame(admin::rules_of_grant(grant)));
   for (const Rule& rule : rules) TRY(entry.blame(admin::check_that_rule_can_apply(rule)));
   return rules;
@@ -76,7 +81,7 @@ json::Object entry_of_rule(const Rule& rule, json::Array operations) {
 /// Kafka's tools store rules that `acl grant` refuses, such as those for a host name.
 Result<> check_declarable(const Rule& rule) {
   const std::string text = TRY(write_yaml(entry_of_rule(rule, {name_of(rule.operation)})));
-  if (TRY(read_grant(TRY(parse_yaml(text, "")))) == std::vector{rule}) return {};
+  if (TRY(read_rules(TRY(parse_yaml(text, "")))) == std::vector{rule}) return {};
   return fail(Errc::kInvalid, "a file cannot name its principal or resource");
 }
 
@@ -97,6 +102,11 @@ Result<> plan_rules(Task& task, Plan& plan, const YamlNode& section) {
         "the cluster does not use access rules; set security.acls on every node, or use `taffrail "
         "up --secure`");
   const std::vector<Rule> present = TRY(section.blame(stored));
+  admin::RuleTally tally;
+  for (const YamlNode& entry : TRY(section.items())) {
+    const admin::Grant grant = TRY(read_grant(entry));
+    TRY(entry.blame(tally.add(grant)));
+  }
   const auto brokers = TRY(admin::registered_brokers(task, plan.cluster, plan.session.deadline()));
   admin::AccessState state = admin::access_state(task, plan.cluster, brokers, present);
   std::set<std::string> warnings;
@@ -105,7 +115,7 @@ Result<> plan_rules(Task& task, Plan& plan, const YamlNode& section) {
   auto next_denial = std::ssize(plan.steps);
   for (const YamlNode& entry : TRY(section.items())) {
     std::vector<Rule> missing;
-    for (const Rule& rule : TRY(read_grant(entry))) {
+    for (const Rule& rule : TRY(read_rules(entry))) {
       principals.insert(rule.principal);
       wanted.insert(rule);
       if (state.rules.add(rule)) missing.push_back(rule);

@@ -212,11 +212,7 @@ Outcome<admin::Grant> grant_in_body(const Call& call) {
       into->push_back(*item.string());
     }
   }
-  // The rules are counted before they are made. A Streams application has seven.
-  const size_t for_each_host =
-      grant.consumer_of.size() + grant.producer_of.size() + 7 * grant.streams_apps.size() +
-      grant.resources.all().size() * std::max<size_t>(grant.operations.size(), 1);
-  if (for_each_host * std::max<size_t>(grant.hosts.size(), 1) > kChangedRulesMax)
+  if (admin::RuleTally tally; !tally.add(grant) || tally.rules > kChangedRulesMax)
     return too_many_rules();
   return grant;
 }

@@ -92,6 +92,37 @@ TEST(AvroText, NeverWritesANameThatMeansAnotherType) {
               HasSubstr("its name means \"n.E\""));
 }
 
+TEST(AvroParser, ARecordMayBeDefinedAgainInTheSameWay) {
+  const auto outer = [](const std::string& a, const std::string& b) {
+    return record("Outer", field("a", a) + "," + field("b", b));
+  };
+  const auto inner = [](const std::string& type, const std::string& more = "") {
+    return record("Inner", field("n", type, more));
+  };
+  const std::string list = "{'type':'array','items':['null','Inner']}";
+  for (const std::string& type : {std::string("'int'"), list, record("Deep", field("d", "'int'"))})
+    EXPECT_EQ(avro_of(outer(inner(type), inner(type, "'doc':'x','aliases':['m']")))->canonical(),
+              avro_of(outer(inner(type), "'Inner'"))->canonical());
+  const std::string plain = inner("'int'");
+  EXPECT_EQ(decoded(outer(plain, inner("{'type':'int'}")), "\x02\x04"),
+            dq("{'a':{'n':1},'b':{'n':2}}"));
+  EXPECT_EQ(refusal_of(outer(plain, plain), {{"Inner", dq(plain)}}), "accepted");
+  for (const auto& [a, b] : std::vector<std::pair<std::string, std::string>>{
+           {plain, inner("'long'")},
+           {plain, inner("{'type':'int','logicalType':'date'}")},
+           {plain, inner("'int'", "'default':1")},
+           {plain, inner("'int'", "'order':'ignore'")},
+           {plain, inner("'int'", "'p':1")},
+           {plain, record("Inner", field("m", "'int'"))},
+           {plain, record("Inner", "")},
+           {inner("'int'", "'default':1"), inner("'int'", "'default':2")},
+           {inner(list), inner("{'type':'array','items':['Inner','null']}")},
+           {inner(record("A", "")), inner(record("B", ""))}})
+    EXPECT_THAT(refusal_of(outer(a, b)), HasSubstr("Outer.b: the type \"Inner\" is already")) << b;
+  const std::string n = field("n", "'int'");
+  EXPECT_THAT(refusal_of(record("R", n + "," + field("r", record("R", n)))), HasSubstr("already"));
+}
+
 TEST(AvroParser, SaysWhatIsWrongAndWhere) {
   const std::pair<std::string, const char*> cases[] = {
       {"{\n'type' 1}", "line 2"},

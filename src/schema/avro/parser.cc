@@ -42,19 +42,36 @@ bool is_valid_name(std::string_view name) {
   return !name.empty() && !is_digit(name[0]) && std::ranges::all_of(name, is_allowed);
 }
 
-json::Value sorted_properties(const Node& type) {
-  json::Value properties = type.properties;
-  sort_members(properties);
-  return properties;
+/// A normalized text repeats a referenced type with its properties in another order.
+bool is_same_json(json::Value first, json::Value second) {
+  sort_members(first);
+  sort_members(second);
+  return first == second;
 }
 
-/// Java lets an enum or a fixed be defined again in the same way, but not a record. A normalized
-/// text repeats a referenced type with its properties in another order.
+bool repeats_definition(const Node& first, const Node& second);
+
+/// All uses of a name share one node, so the recursion ends at named types.
+bool is_same_type(const Node* first, const Node* second) {
+  return first == second || (!is_named(first->kind) && repeats_definition(*first, *second));
+}
+
+bool is_same_field(const Field& first, const Field& second) {
+  return first.name == second.name && is_same_type(first.type, second.type) &&
+         first.order == second.order && is_same_json(first.properties, second.properties) &&
+         first.default_value.has_value() == second.default_value.has_value() &&
+         (!first.default_value || is_same_json(*first.default_value, *second.default_value));
+}
+
+/// Java lets a type be defined again in the same way. It keeps the docs and the aliases of the
+/// first definition, and does not compare them.
 bool repeats_definition(const Node& first, const Node& second) {
-  return first.kind == second.kind && first.kind != Kind::kRecord &&
-         first.symbols == second.symbols && first.default_symbol == second.default_symbol &&
-         first.size_bytes == second.size_bytes &&
-         sorted_properties(first) == sorted_properties(second);
+  return first.kind == second.kind && first.symbols == second.symbols &&
+         first.default_symbol == second.default_symbol && first.size_bytes == second.size_bytes &&
+         is_same_json(first.properties, second.properties) &&
+         is_same_type(first.element, second.element) &&
+         std::ranges::equal(first.branches, second.branches, is_same_type) &&
+         std::ranges::equal(first.fields, second.fields, is_same_field);
 }
 
 /// Whether a text that defines each named type at its first use has at most `levels` of JSON.
@@ -254,9 +271,12 @@ class Parser {
     if (kind == Kind::kEnum) TRY(parse_symbols(value, node));
     if (kind == Kind::kFixed) TRY(parse_size(value, node));
     const Node* defined = named_.try_emplace(node.name, &node).first->second;
-    if (defined != &node && !repeats_definition(*defined, node))
+    const auto defined_twice = [&] {
       return refuse(fmt::format("the type \"{}\" is already defined; use its name instead",
                                 excerpt(node.name)));
+    };
+    // A definition cannot equal the one that it is a part of.
+    if (!open_types_.insert(defined->id).second) return defined_twice();
     // The canonical text has only the name in place of a repeated definition.
     if (defined != &node && !space.empty() && !node.name.contains('.') &&
         named_.contains(fmt::format("{}.{}", space, node.name)))
@@ -265,6 +285,8 @@ class Parser {
                       "give it a namespace",
                       excerpt(node.name), excerpt(space)));
     if (kind == Kind::kRecord) TRY(parse_fields(value, node));
+    if (defined != &node && !repeats_definition(*defined, node)) return defined_twice();
+    open_types_.erase(defined->id);
     outermost_ = outer;
     return defined;
   }
@@ -374,6 +396,7 @@ class Parser {
   /// The types that have been used, and are not defined yet.
   std::map<std::string, Awaited> awaited_;
   bool has_early_uses_ = false;
+  std::set<uint32_t> open_types_;  ///< The ids of the named types that are being read.
   /// The full names that were undefined when their short form was taken for a type without a
   /// namespace.
   std::set<std::string> passed_over_;

@@ -87,7 +87,7 @@ class TextWriter {
 
  private:
   /// Confluent's registry repeats the definition of a type that is nested in a referenced schema.
-  /// So do we, except for a record, because no parser would accept its second definition.
+  /// So do we, except for a record, because many parsers refuse its second definition.
   bool is_known(const Node& type) const {
     return written_[type.id] || type.origin == Origin::kTopOfDependency ||
            (type.origin == Origin::kInsideDependency && type.kind == Kind::kRecord);

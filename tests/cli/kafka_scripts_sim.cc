@@ -62,6 +62,15 @@ TEST(KafkaStorage, FormatsOnce) {
   EXPECT_THAT(node.seeds, ElementsAre(Endpoint{"a", 2}, testing::_)) << "b may hold the cluster";
 }
 
+TEST(KafkaStorage, AcceptsTheFeaturesOfANewCluster) {
+  Terminal t(2);
+  const Said said = format_with(
+      t, {"-s", "-t", "x", "--feature", "share.version=1", "--feature=transaction.version=2", "-f",
+          "eligible.leader.replicas.version=0"});
+  EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+  EXPECT_TRUE(t.host.files.contains("/d/meta.properties"));
+}
+
 TEST(KafkaStorage, RefusesWhatItWouldNotDo) {
   Terminal t(3);
   for (const auto& [options, why] : std::vector<std::pair<std::vector<std::string>, std::string>>{
@@ -69,6 +78,10 @@ TEST(KafkaStorage, RefusesWhatItWouldNotDo) {
            {{"-s", "-t", ""}, "expected one argument"},
            {{"-t", "-s"}, "expected one argument"},
            {{"-s", "-t", "x", "--add-scram", "y"}, "--add-scram: write it as"},
+           {{"-s", "-t", "x", "-f", "share.version=0", "-f", "group.version=1"},
+            "--feature share.version=0: a new cluster has share.version=1; remove"},
+           {{"-s", "-t", "x", "-f", "shar.version=0"}, "no such feature"},
+           {{"-s", "-t", "x", "-f", "share.version"}, "NAME=LEVEL"},
            {{"-s", "-N", "-t", "x"}, "Only one of"},
            {{"-t", "x", "-I", "1@a:2:d1,2@c:2:d2"}, "the same addresses"}}) {
     const Said said = format_with(t, options);

@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "cli/kafka/directories.h"
 #include "cli/kafka/formatted_users.h"
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
 #include "cli/node/serve.h"
+#include "controller/configs/features.h"
 
 namespace taffrail::cli {
 namespace {
@@ -19,13 +21,14 @@ constexpr const char* kStorageUsage =
     "       kafka-storage info -c|--config FILE\n"
     "       kafka-storage format -c|--config FILE -t|--cluster-id ID [--ignore-formatted]\n"
     "                     [--standalone | --no-initial-controllers | --initial-controllers LIST]\n"
-    "                     [--add-scram MECHANISM=[name=NAME,password=TEXT]]...\n";
+    "                     [--add-scram MECHANISM=[name=NAME,password=TEXT]]...\n"
+    "                     [--feature NAME=LEVEL]...\n";
 
 struct StorageOption {
   std::string_view name;
   char letter;
   bool takes_value;
-  std::string_view refusal = {};
+  bool repeats = false;
 };
 /// `info` takes only the first.
 constexpr auto kStorageOptions = std::to_array<StorageOption>({
@@ -36,8 +39,8 @@ constexpr auto kStorageOptions = std::to_array<StorageOption>({
     {"no-initial-controllers", 'N', false},
     {"initial-controllers", 'I', true},
     {"release-version", 'r', true},
-    {"add-scram", 'S', true},
-    {"feature", 'f', true, "a Taffrail cluster enables its features automatically"},
+    {"add-scram", 'S', true, true},
+    {"feature", 'f', true, true},
 });
 
 /// The option that `word` names by its letter, its name, or a unique beginning of its name.
@@ -53,7 +56,7 @@ const StorageOption* find_storage_option(std::span<const StorageOption> known,
                                                     : nullptr;
 }
 
-/// The options by their long names. Each --add-scram adds a piece to its value, behind a zero byte.
+/// The options by their long names. The values of one that repeats are separated by zero bytes.
 Result<Texts> read_storage_options(std::span<const StorageOption> known,
                                    std::span<const std::string> words) {
   Texts given;
@@ -68,7 +71,6 @@ Result<Texts> read_storage_options(std::span<const StorageOption> known,
       return fail(Errc::kInvalid,
                   fmt::format("argument --{}/-{}: {}", option->name, option->letter, why));
     };
-    if (!option->refusal.empty()) return wrong(option->refusal);
     std::string& all = given[std::string(option->name)];
     if (!option->takes_value) continue;
     std::string value;
@@ -77,13 +79,34 @@ Result<Texts> read_storage_options(std::span<const StorageOption> known,
     else if (i + 1 < words.size() && find_storage_option(known, words[i + 1]) == nullptr)
       value = words[++i];
     if (value.empty()) return wrong("expected one argument");
-    all = option->letter == 'S' && !all.empty() ? all + '\0' + value : value;
+    all = option->repeats && !all.empty() ? all + '\0' + value : value;
   }
   for (const StorageOption& option : known.first(std::min<size_t>(known.size(), 2)))
     if (!given.contains(std::string(option.name)))
       return fail(Errc::kInvalid,
                   fmt::format("argument --{}/-{} is required", option.name, option.letter));
   return given;
+}
+
+std::vector<std::string_view> repeated_values(const Texts& given, const std::string& name) {
+  if (!given.contains(name)) return {};
+  return split_at(given.at(name), std::string(1, '\0'));
+}
+
+/// Why a new cluster will not have `wanted`, which is NAME=LEVEL; empty if it will.
+std::string check_first_feature(std::string_view wanted) {
+  // This feature of Kafka has no counterpart, and so is off.
+  constexpr Feature kEligibleLeaders{"eligible.leader.replicas.version", 0, 0, 0};
+  const std::vector<std::string_view> sides = split_at(wanted, "=");
+  const auto level = sides.size() == 2 ? parse_java_number(without_blanks(sides[1])) : std::nullopt;
+  if (!level) return "write it as NAME=LEVEL";
+  const std::string_view name = without_blanks(sides[0]);
+  const Feature* feature = name == kEligibleLeaders.name ? &kEligibleLeaders : find_feature(name);
+  if (feature == nullptr) return "Taffrail has no such feature; remove this option";
+  // A cluster raises its format level by itself.
+  const int16_t first = name == kFormatVersion ? feature->max : feature->at_first;
+  if (*level == first) return {};
+  return fmt::format("a new cluster has {}={}; remove this option", name, first);
 }
 
 Result<ExitCode> print_random_uuid(Task& task, Session& session, const Texts&) {
@@ -145,9 +168,8 @@ Result<KafkaProperties> read_storage_config(Task& task, Session& session, const 
 
 Result<std::string> read_scram_options(Entropy& entropy, const Texts& given) {
   security::Users users;
-  if (given.contains("add-scram"))
-    for (const std::string_view one : split_at(given.at("add-scram"), std::string(1, '\0')))
-      TRY(add_scram_argument(entropy, one, users));
+  for (const std::string_view one : repeated_values(given, "add-scram"))
+    TRY(add_scram_argument(entropy, one, users));
   return encode_formatted_users(users);
 }
 
@@ -156,6 +178,9 @@ Result<ExitCode> format_directories(Task& task, Session& session, const Texts& g
   const NodeConfig node = TRY(serve_config(task, session, serve)).config;
   const Result<std::string> users = read_scram_options(session.runtime.entropy(), given);
   if (!users) return refuse_format(task, session, "--add-scram: " + users.error().message);
+  for (const std::string_view wanted : repeated_values(given, "feature"))
+    if (const std::string why = check_first_feature(wanted); !why.empty())
+      return refuse_format(task, session, fmt::format("--feature {}: {}", wanted, why));
   const DirectoryFormat format{.cluster = given.at("cluster-id"),
                                .node = std::to_string(node.id.value),
                                .standalone = given.contains("standalone"),

@@ -13,6 +13,8 @@ using protocol::AcknowledgeType;
 
 constexpr int64_t kJobsMax = 100;
 constexpr int64_t kWaitMaxMs = 60'000;
+/// How often one take goes on behind jobs that exceed the memory. Each time costs a session.
+constexpr size_t kPassesMax = 16;
 
 constexpr Field kTakeQuery[] = {
     {"wait_ms", Field::kInteger, "How long to wait for a job: from 0, the default, to 60000."},
@@ -56,6 +58,8 @@ Outcome<> append_job(Task& task, Decoder& decoder, const Job& job, const Showing
 // limit on a take applies to the text too.
 Outcome<std::string> jobs_as_json(Task& task, Decoder& decoder, std::vector<Job>& jobs,
                                   const Showing& showing) {
+  if (!jobs.empty() && jobs.front().too_large)
+    return std::unexpected(*std::exchange(jobs, {}).front().too_large);
   std::string text = R"({"jobs":[)";
   Outcome<> shown;
   size_t count = 0;
@@ -84,14 +88,20 @@ struct UnsentJobs {
   std::vector<std::string> receipts;
 };
 
+// If the first job exceeds the memory, it stays locked, and `passed` gets its receipt.
 Outcome<http::Response> deliver(Task& task, Call& call, const JobDesk::Take& asked,
-                                std::vector<Job> jobs, const Showing& showing) {
+                                std::vector<Job> jobs, const Showing& showing,
+                                std::vector<std::string>& passed) {
   Services& services = call.services;
   std::vector<std::string> receipts;
   for (const Job& job : jobs) receipts.push_back(job.receipt);
   Decoder decoder(services.runtime, services.registry, call.caller);
   decoder.set_waits_for_memory(false);
   Outcome<std::string> text = jobs_as_json(task, decoder, jobs, showing);
+  if (!text && text.error().code == 413) {
+    passed.push_back(receipts.front());
+    receipts.erase(receipts.begin());
+  }
   services.jobs.give_back(task, asked, {receipts.begin() + std::ssize(jobs), receipts.end()});
   receipts.resize(jobs.size());
   http::Response response = call.reply_text(TRY(std::move(text)));
@@ -106,6 +116,28 @@ Outcome<http::Response> deliver(Task& task, Call& call, const JobDesk::Take& ask
   return response;
 }
 
+// A leader offers its oldest free job, so those that exceed the memory stay locked while the take
+// asks again. They are reported only if no other job is found.
+Outcome<http::Response> take_first_fitting(Task& task, Call& call, JobDesk::Take asked,
+                                           const Showing& showing,
+                                           std::vector<std::string>& passed) {
+  std::optional<Refusal> too_large;
+  while (passed.size() <= kPassesMax) {
+    Outcome<std::vector<Job>> jobs;
+    call.request.watch->while_connected(
+        task, [&](Task& inner) { jobs = call.services.jobs.take(inner, asked); });
+    if (too_large && (!jobs || jobs->empty())) break;
+    if (!jobs) return std::unexpected(jobs.error());
+    const size_t passed_before = passed.size();
+    Outcome<http::Response> response =
+        deliver(task, call, asked, *std::move(jobs), showing, passed);
+    if (passed.size() == passed_before) return response;
+    if (!too_large) too_large = response.error();
+    asked.until = call.services.runtime.now();
+  }
+  return std::unexpected(*too_large);
+}
+
 Outcome<http::Response> take(Task& task, Call& call) {
   Showing showing;
   TRY(records::read_showing(call, showing));
@@ -113,11 +145,10 @@ Outcome<http::Response> take(Task& task, Call& call) {
   const int64_t wait_ms = TRY(integer_within(call, "wait_ms", 0, kWaitMaxMs));
   const JobDesk::Take asked{call.caller, call.user, call.part("queue"), static_cast<int32_t>(limit),
                             call.services.runtime.now() + Duration::from_ms(wait_ms)};
-  Outcome<std::vector<Job>> jobs;
-  call.request.watch->while_connected(
-      task, [&](Task& inner) { jobs = call.services.jobs.take(inner, asked); });
-  if (!jobs) return std::unexpected(jobs.error());
-  return deliver(task, call, asked, *std::move(jobs), showing);
+  std::vector<std::string> passed;
+  Outcome<http::Response> response = take_first_fitting(task, call, asked, showing, passed);
+  call.services.jobs.give_back(task, asked, passed);
+  return response;
 }
 
 template <AcknowledgeType kType>

@@ -122,6 +122,27 @@ TEST(HttpJobs, BeyondTheMemoryWaitForAnotherWorker) {
   }
 }
 
+TEST(HttpJobs, BeyondTheMemoryDoNotHoldUpTheirPartition) {
+  for (const size_t size : {1900_KiB, 7_MiB, 8_MiB}) {
+    for (const std::string attempts : {"1", "5"}) {
+      SCOPED_TRACE(fmt::format("{} bytes, {} attempts", size, attempts));
+      TightJobWorld w;
+      w.set("taffrail.share.delivery.count.limit", attempts);
+      w.configure("t", "max.message.bytes", "20000000");
+      if (size == 8_MiB) w.configure("t", "compression.type", "uncompressed");
+      for (int i = 0; i < 2; ++i) w.write_batch(1, size);
+      w.write("t", 0, {"a", "b"});
+      for (const auto& [limit, offset] : {std::pair("1", "2"), {"100", "3"}}) {
+        const Reply job = w.take(std::string("format=base64&limit=") + limit);
+        ASSERT_EQ(at(job, "jobs/0/offset"), offset) << job.body;
+        EXPECT_EQ(w.tell("accept", job).status, 204);
+      }
+      w.expect_shortage(413, "format=base64&wait_ms=60000");
+      EXPECT_EQ(w.first_job(), Offset(0));
+    }
+  }
+}
+
 TEST(HttpJobs, LoseNoAttemptToTheWindowOfTheirBatch) {
   JobWorld w({.adjust_gateway = [](auto& options) { options.memory_bytes = 4_MiB; }});
   w.set("share.delivery.count.limit", "2");

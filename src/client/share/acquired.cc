@@ -62,7 +62,10 @@ Result<> read_acquired(const protocol::ShareFetchResponse::Partition& part, Shar
     Result<Fetched> read = read_fetched(bytes, at.next, {}, &scratch, bytes_left, end, memory);
     if (!read) result = std::unexpected(read.error());
     if (!read && read.error().cause == Cause::kMemoryLimit) {
-      at.acknowledge_before(end, AcknowledgeType::kRelease, protocol::kUnseenRelease);
+      // A record that can never fit must not keep the later ones from being read.
+      const Offset until = read.error().code == Errc::kBusy ? end : at.next + 1;
+      at.acknowledge_before(until, AcknowledgeType::kRelease, protocol::kUnseenRelease);
+      continue;
     } else if (!read && read.error().code == Errc::kTooLarge) {
       at.acknowledge_before(at.next + 1, AcknowledgeType::kRelease);
       continue;

@@ -45,6 +45,11 @@ bool concerns_the_application(const Error& error) {
          error.code == Errc::kTooLarge;
 }
 
+// Whether the memory can never suffice, unlike memory that is only in use.
+bool exceeds_memory(const Error& error) {
+  return error.cause == Cause::kMemoryLimit && error.code != Errc::kBusy;
+}
+
 bool ends_locks(ErrorCode code) {
   return code == ErrorCode::kNotLeaderOrFollower || code == ErrorCode::kFencedLeaderEpoch ||
          code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kUnknownTopicId;
@@ -116,7 +121,7 @@ class ShareConsumer::State {
 
   Instant route();
   std::vector<Leader*> leaders_in_turn();
-  Result<> finish_requests(Task& task);
+  Result<> await_requests(Task& task);
   void start_fetches(int32_t records_max, Instant deadline);
   void start_fetch(Leader& leader, int32_t records_max, Duration wait);
   void start_acknowledgement(Leader& leader, bool closes);
@@ -152,7 +157,8 @@ class ShareConsumer::State {
   std::map<ShareKey, Result<>> results_;  ///< For commit().
   std::optional<Error> postponed_;        ///< For poll().
   std::optional<Error> silence_;          ///< Why no leader has responded to the present take().
-  /// Why records were given back for lack of memory. It holds until they are fetched again.
+  /// Why records were given back while the memory was in use. It holds until they are fetched
+  /// again.
   std::optional<Error> shortage_;
   Instant shortage_until_;
   bool may_delay_ = false;
@@ -191,8 +197,14 @@ Result<std::vector<SharedRecords>> ShareConsumer::State::take_in_turn(Task& task
   silence_ = Error{Errc::kUnavailable, "no partition of the queue has a leader"};
   if (runtime_.now() >= shortage_until_) shortage_.reset();
   for (;;) {
-    TRY(finish_requests(task));
+    TRY(await_requests(task));
     scratch_.reset();  // A codec's window may be large, and a process may have many such consumers.
+    if (postponed_ && exceeds_memory(*postponed_)) {
+      const Error why = *std::exchange(postponed_, std::nullopt);
+      if (arrived_.empty()) return std::unexpected(why);
+    }
+    flush();
+    TRY(await_requests(task));
     results_.clear();
     if (!arrived_.empty()) return hand_out(SIZE_MAX);
     if (postponed_) return std::unexpected(*std::exchange(postponed_, std::nullopt));
@@ -201,8 +213,7 @@ Result<std::vector<SharedRecords>> ShareConsumer::State::take_in_turn(Task& task
     const Instant until = silence_ ? give_up : deadline;
     if (!ready.empty() && ready.front()->turn <= turns_before) {
       start_fetch(*ready.front(), records_max, Duration());
-    } else if (shortage_ && !silence_ &&
-               (shortage_->code != Errc::kBusy || runtime_.now() >= until)) {
+    } else if (shortage_ && !silence_ && runtime_.now() >= until) {
       return std::unexpected(*shortage_);
     } else if (runtime_.now() >= until) {
       if (silence_) return fail(Errc::kUnavailable, *silence_);
@@ -229,9 +240,9 @@ std::vector<ShareConsumer::State::Leader*> ShareConsumer::State::leaders_in_turn
   return ready;
 }
 
-Result<> ShareConsumer::State::finish_requests(Task& task) {
+Result<> ShareConsumer::State::await_requests(Task& task) {
   const auto is_busy = [](const auto& each) { return each.second.is_busy; };
-  for (flush(); std::ranges::any_of(leaders_, is_busy); flush()) TRY(wait(task, Instant::never()));
+  while (std::ranges::any_of(leaders_, is_busy)) TRY(wait(task, Instant::never()));
   return {};
 }
 
@@ -460,6 +471,10 @@ void ShareConsumer::State::take(Leader& leader, const ShareKey& key,
         share_error(part.error_code, member_.name_of(key).text(), part.error_message));
   else if (!part.acquired_records.empty())
     taken = take_records(leader, key, part);
+  if (!taken && exceeds_memory(taken.error())) {
+    if (!postponed_) postponed_ = taken.error();
+    return;
+  }
   const bool lacks_memory = !taken && taken.error().cause == Cause::kMemoryLimit;
   if (!taken && !lacks_memory && !postponed_ && concerns_the_application(taken.error()))
     postponed_ = taken.error();
@@ -530,6 +545,10 @@ void ShareConsumer::State::lose_response(Leader& leader, const Error& why) {
                                protocol::kUnseenRelease);
   }
   silence_.reset();
+  if (exceeds_memory(why)) {
+    if (!postponed_) postponed_ = why;
+    return;
+  }
   shortage_ = why;
   shortage_until_ = leader.resume_at = runtime_.now() + kShareShortagePause;
 }

@@ -95,7 +95,8 @@ class ShareConsumer {
   /// else is locked and no acknowledgement waits behind a fetch. Errors: as poll(); kUnavailable if
   /// no leader has responded by `deadline`, nor within the request timeout. If it has no records
   /// because it gave some back for lack of memory, the cause is kMemoryLimit; the code is kBusy, at
-  /// `deadline`, if they may fit later.
+  /// `deadline`, if they may fit later. Records that can never fit are reported at once, and stay
+  /// locked until commit() or the next take() sends their release, which costs them no attempt.
   Result<std::vector<SharedRecords>> take(Task& task, const std::vector<TopicPartition>& partitions,
                                           int32_t records_max, Instant deadline);
 

@@ -15,7 +15,7 @@ namespace taffrail::gateway {
 struct JobHolder {
   struct Held {
     client::SharedRecords partition;  ///< It has no records.
-    Offset offset;
+    Offset offset;                    ///< It is kNoOffset for Job::too_large.
     /// It counts from the broker's response, so the lock has surely ended by then.
     Instant expires_at;
   };
@@ -59,10 +59,12 @@ namespace {
 
 Result<> acknowledge_at_broker(Task& task, client::ShareConsumer& consumer,
                                const JobHolder::Held& job, const JobDesk::Acknowledgement& asked) {
-  // The consumer's request timeout bounds the waits.
-  TRY(asked.delay
-          ? consumer.release(task, job.partition, job.offset, *asked.delay, Instant::never())
-          : consumer.acknowledge(job.partition, job.offset, asked.type));
+  // The consumer has already noted the release of jobs that are too large. Its request timeout
+  // bounds the waits.
+  if (job.offset != kNoOffset)
+    TRY(asked.delay
+            ? consumer.release(task, job.partition, job.offset, *asked.delay, Instant::never())
+            : consumer.acknowledge(job.partition, job.offset, asked.type));
   const auto results = TRY(consumer.commit(task, Instant::never()));
   for (const auto& [at, result] : results) TRY(result);
   return {};
@@ -127,8 +129,7 @@ Outcome<std::vector<Job>> JobDesk::take(Task& task, const Take& asked) {
     Outcome<std::vector<Job>> jobs = fetch(task, holder, asked);
     holder->used_at = runtime_.now();
     // After a shortage, the session knows which partitions to pause, and whose turn it is.
-    const bool is_shortage = !jobs && (jobs.error().code == 413 || jobs.error().code == 503);
-    if (!jobs && !is_shortage) holder->retire();
+    if (!jobs && jobs.error().code != 503) holder->retire();
     // Another login may see other topics, so a take without jobs starts again with its own.
     if ((jobs && !jobs->empty()) || !holder->queue->has_changed_login()) return jobs;
   }
@@ -162,9 +163,20 @@ Outcome<std::vector<Job>> JobDesk::fetch(Task& task, const HolderPtr& holder, co
       return std::unexpected(refusal_of(taken.error()));
   } while ((taken ? taken->empty() : taken.error().code == Errc::kBusy) &&
            runtime_.now() < asked.until && !holder->queue->has_changed_login());
-  if (!taken) return std::unexpected(refusal_of_shortage(taken.error()));
+  if (!taken && taken.error().code == Errc::kBusy)
+    return std::unexpected(refusal_of_shortage(taken.error()));
   const Duration lock = holder->consumer.lock_duration();
   std::vector<Job> jobs;
+  if (!taken) {
+    // A response that was dropped has not reported the duration of its locks.
+    Job& job = jobs.emplace_back();
+    job.receipt = receipts_.issue(asked.caller, holder);
+    job.too_large = refusal_of_shortage(taken.error());
+    holder->jobs.emplace(
+        job.receipt,
+        JobHolder::Held{{}, kNoOffset, runtime_.now() + std::max(lock, JobHolder::kIdleTime)});
+    return jobs;
+  }
   for (client::SharedRecords& part : *taken) {
     std::vector<client::ConsumedRecord> records = std::exchange(part.records, {});
     const std::vector<int16_t> counts = std::exchange(part.delivery_counts, {});

@@ -27,6 +27,9 @@ struct Job {
   client::ConsumedRecord record;
   int16_t delivery_count = 0;
   Duration lock;
+  /// If it is set, the receipt stands for jobs that exceed the memory, and there is no record. They
+  /// stay locked until give_back(), which is the only use of the receipt.
+  std::optional<Refusal> too_large = {};
 };
 
 class JobDesk {

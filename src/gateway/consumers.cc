@@ -4,7 +4,10 @@
 
 #include <algorithm>
 
+#include "client/retry.h"
+#include "gateway/records/brokers.h"
 #include "gateway/records/consumer_instance.h"
+#include "protocol/messages/heartbeat.h"
 
 namespace taffrail::gateway {
 namespace {
@@ -12,15 +15,42 @@ namespace {
 /// How long a stopping gateway lets its instances commit and leave their groups.
 constexpr Duration kConsumersStopTime = 2_s;
 constexpr Duration kOwnerCheckInterval = 5_s;
+constexpr Duration kGroupCheckTime = 10_s;
 
 const NoteKind kNoteExpire("gateway.expire");
 
+// Every broker checks Read before it looks for the group, and a heartbeat without a member changes
+// nothing.
+Outcome<> check_group_reader(Task& task, Caller& caller, const std::string& group) {
+  client::Cluster& cluster = caller.cluster();
+  const Instant deadline = cluster.runtime().now() + kGroupCheckTime;
+  const auto attempt = [&]() -> Result<> {
+    const protocol::HeartbeatRequest request{.group_id = group, .generation_id = -1};
+    const protocol::ErrorCode code = TRY(cluster.call_any(task, request, deadline)).error_code;
+    if (client::is_denial(code))
+      return std::unexpected(client::kafka_error(code, "group " + group));
+    return {};
+  };
+  return from_brokers(client::retry(task, cluster, client::Repeat::kInSession, deadline, attempt));
+}
+
 }  // namespace
+
+Outcome<> check_reader(Task& task, Caller& caller, const std::set<std::string>& topics) {
+  if (caller.name().empty() || topics.empty()) return {};
+  std::vector<std::string> subjects;
+  for (const std::string& topic : topics) subjects.push_back(topic + "-value");
+  TRY(caller.allowed(task, security::Operation::kRead, subjects));  // One request asks for all.
+  for (const std::string& subject : subjects)
+    TRY(caller.require(task, security::Operation::kRead, subject));
+  return {};
+}
 
 struct Consumers::Slot {
   std::shared_ptr<ConsumerInstance> instance;
   Instant used_at;
-  bool deleted = false;  ///< By its client.
+  bool deleted = false;    ///< By its client.
+  bool is_shared = false;  ///< More than one login has used it.
   Event ending;
   Event ended;
   Outcome<> result;
@@ -83,19 +113,36 @@ void Consumers::run_slot(Task& task, const std::shared_ptr<Slot>& slot) {
   slot->ended.set();
 }
 
-Outcome<std::shared_ptr<ConsumerInstance>> Consumers::find(const CallerPtr& caller,
+// Almost every request can lead to a commit, at once or by auto-commit, and the brokers judge that
+// by the login of the connection.
+Outcome<std::shared_ptr<Consumers::Slot>> Consumers::use_slot(Task& task, const CallerPtr& caller,
+                                                              const std::string& group,
+                                                              const std::string& name) {
+  const auto slot = TRY(slot_of(caller, group, name));
+  const ConsumerInstance& instance = *slot->instance;
+  const bool is_new_login = !instance.owner()->has_credentials_of(*caller);
+  if (is_new_login) TRY(check_group_reader(task, *caller, group));
+  if (is_new_login || slot->is_shared) {
+    std::set<std::string> topics(instance.topics().begin(), instance.topics().end());
+    for (const client::TopicPartition& at : instance.assignment()) topics.insert(at.topic);
+    TRY(check_reader(task, *caller, topics));
+    if (slot->ending.is_set()) return use_slot(task, caller, group, name);
+    slot->is_shared = true;
+  }
+  instance.owner()->continue_as(*caller);
+  slot->used_at = runtime_.now();
+  return slot;
+}
+
+Outcome<std::shared_ptr<ConsumerInstance>> Consumers::find(Task& task, const CallerPtr& caller,
                                                            const std::string& group,
                                                            const std::string& name) {
-  const auto slot = TRY(slot_of(caller, group, name));
-  slot->instance->owner()->continue_as(*caller);
-  slot->used_at = runtime_.now();
-  return slot->instance;
+  return TRY(use_slot(task, caller, group, name))->instance;
 }
 
 Outcome<> Consumers::remove(Task& task, const CallerPtr& caller, const std::string& group,
                             const std::string& name) {
-  const auto slot = TRY(slot_of(caller, group, name));
-  slot->instance->owner()->continue_as(*caller);
+  const auto slot = TRY(use_slot(task, caller, group, name));
   slot->deleted = true;
   slot->ending.set();
   if (!slot->ended.wait(task)) return refuse(rest::kRetriable, "the gateway is stopping");

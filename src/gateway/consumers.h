@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,10 @@ namespace taffrail::gateway {
 class ConsumerInstance;
 struct ConsumerSettings;
 
+/// Checks Read by the caller's own login. An instance's connections may have been opened by another
+/// login of the user, whose groups give more rights. Errors: as Caller::require().
+Outcome<> check_reader(Task& task, Caller& caller, const std::set<std::string>& topics);
+
 class Consumers {
  public:
   static constexpr size_t kInstancesMax = 256;
@@ -34,11 +39,13 @@ class Consumers {
   /// Errors: 40902 if the caller has an instance of this name in the group; 429 beyond a limit.
   Outcome<> create(registry::Registry& registry, CallerPtr caller,
                    const ConsumerSettings& settings);
-  /// Counts as a use of the instance, which goes on with the caller's credentials. Errors: 40403.
-  Outcome<std::shared_ptr<ConsumerInstance>> find(const CallerPtr& caller, const std::string& group,
+  /// Counts as a use of the instance, which goes on with the caller's credentials. Errors: 40403;
+  /// 40301 if logins share the instance, and this one may not read its group and its topics; 50003.
+  Outcome<std::shared_ptr<ConsumerInstance>> find(Task& task, const CallerPtr& caller,
+                                                  const std::string& group,
                                                   const std::string& name);
-  /// Returns when the instance has left its group. Errors: 40403; those of its last auto-commit,
-  /// after which it is gone all the same.
+  /// Returns when the instance has left its group. Errors: as find(); those of its last
+  /// auto-commit, after which it is gone all the same.
   Outcome<> remove(Task& task, const CallerPtr& caller, const std::string& group,
                    const std::string& name);
   /// Ends every instance. Call it after the last request has ended, and before callers are closed.
@@ -48,6 +55,8 @@ class Consumers {
   struct Slot;
   Outcome<std::shared_ptr<Slot>> slot_of(const CallerPtr& caller, const std::string& group,
                                          const std::string& name) const;
+  Outcome<std::shared_ptr<Slot>> use_slot(Task& task, const CallerPtr& caller,
+                                          const std::string& group, const std::string& name);
   void run_slot(Task& task, const std::shared_ptr<Slot>& slot);
 
   Runtime& runtime_;

@@ -106,6 +106,36 @@ TEST(TokenUsers, DoNotCommitWithTheRightsOfAnEarlierPassword) {
   EXPECT_EQ(w.post(offsets, body, {}, w.basic("app")).code(), 200);
 }
 
+TEST(TokenUsers, DoNotMoveOffsetsWithTheRightsOfAnotherToken) {
+  using enum security::ResourceType;
+  for (const auto& [type, name] : {std::pair(kTopic, "t"), {kGroup, "g"}}) {
+    SCOPED_TRACE(name);
+    TokenWorld w;
+    w.add_rule({.type = type,
+                .name = name,
+                .principal = "Group:interns",
+                .operation = security::Operation::kRead,
+                .permission = security::Permission::kDeny});
+    w.write("t", 0, {"a", "b", "c"});
+    const std::string strong = w.token_in("staff");
+    const std::string weak = w.token_in("interns");
+    const std::string c = w.consumer("g", "a", "", strong);
+    const auto offsets = [](int offset) {
+      return fmt::format(R"({{"offsets":[{{"topic":"t","partition":0,"offset":{}}}]}})", offset);
+    };
+    const std::string partitions = R"({"partitions":[{"topic":"t","partition":0}]})";
+    EXPECT_EQ(w.post(c + "/offsets", offsets(0), {}, strong).code(), 200);
+    EXPECT_EQ(w.post(c + "/offsets", offsets(2), {}, weak).code(), 40301);
+    EXPECT_EQ(w.post(c + "/assignments", partitions, {}, strong).code(), 204);
+    EXPECT_EQ(w.post(c + "/positions", offsets(3), {}, weak).code(), 40301);
+    EXPECT_EQ(w.post(c + "/offsets", "", {}, weak).code(), 40301);
+    EXPECT_EQ(w.send("DELETE", c, "", weak).code(), 40301);
+    w.world.run_for(10_s);
+    EXPECT_EQ(at(w.send("GET", c + "/offsets", partitions, strong), "offsets/0/offset"), "1");
+    EXPECT_EQ(w.post(c + "/offsets", offsets(1), {}, w.token_in("other")).code(), 200);
+  }
+}
+
 TEST(TokenUsers, DoNotTakeJobsWithTheRightsOfAnEarlierPassword) {
   TokenWorld w;
   w.set_user("app", "secret");

@@ -23,8 +23,8 @@ using InstancePtr = std::shared_ptr<ConsumerInstance>;
 
 http::Response no_content() { return {.status = 204}; }
 
-Outcome<InstancePtr> instance_of(Call& call) {
-  return call.services.consumers.find(call.caller, call.part("group"), call.part("instance"));
+Outcome<InstancePtr> instance_of(Task& task, Call& call) {
+  return call.services.consumers.find(task, call.caller, call.part("group"), call.part("instance"));
 }
 
 // Clients send the settings of a consumer both as strings and as JSON's own values.
@@ -121,6 +121,12 @@ Outcome<CommittedMap> offsets_of_body(const Call& call, int64_t step) {
   return all;
 }
 
+std::set<std::string> topics_among(const auto& by_partition) {
+  std::set<std::string> topics;
+  for (const auto& [at, value] : by_partition) topics.insert(at.topic);
+  return topics;
+}
+
 // Adds the offsets that `timestamp` gives for `partitions` to `to`.
 Outcome<> resolve_seek(Task& task, Call& call, const ConsumerSettings& settings,
                        const ConsumerInstance::Partitions& partitions, int64_t timestamp,
@@ -139,7 +145,7 @@ Outcome<> resolve_seek(Task& task, Call& call, const ConsumerSettings& settings,
 }
 
 Outcome<http::Response> seek_to_edge(Task& task, Call& call, int64_t edge) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   ConsumerInstance::Partitions partitions = TRY(partitions_of_body(call));
   if (partitions.empty()) partitions = instance->assignment();  // As in Kafka's Java client.
   std::map<client::TopicPartition, Offset> to;
@@ -169,7 +175,7 @@ Outcome<http::Response> delete_consumer(Task& task, Call& call) {
 }
 
 Outcome<http::Response> subscribe(Task& task, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   const json::Value* names = call.body.find("topics");
   const json::Value* expression = call.body.find("topic_pattern");
   if (names != nullptr && expression != nullptr)
@@ -194,27 +200,27 @@ Outcome<http::Response> subscribe(Task& task, Call& call) {
   return no_content();
 }
 
-Outcome<http::Response> get_subscription(Task&, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+Outcome<http::Response> get_subscription(Task& task, Call& call) {
+  const InstancePtr instance = TRY(instance_of(task, call));
   return call.reply(
       json::Object{{"topics", json::Array(instance->topics().begin(), instance->topics().end())}});
 }
 
 Outcome<http::Response> unsubscribe(Task& task, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   TRY(instance->unsubscribe(task, call.deadline));
   return no_content();
 }
 
 Outcome<http::Response> assign(Task& task, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   const auto partitions = TRY(partitions_of_body(call));
   TRY(instance->assign(task, partitions, call.deadline));
   return no_content();
 }
 
-Outcome<http::Response> get_assignments(Task&, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+Outcome<http::Response> get_assignments(Task& task, Call& call) {
+  const InstancePtr instance = TRY(instance_of(task, call));
   json::Array all;
   for (const auto& at : instance->assignment())
     all.emplace_back(json::Object{{"topic", at.topic}, {"partition", at.partition}});
@@ -222,7 +228,7 @@ Outcome<http::Response> get_assignments(Task&, Call& call) {
 }
 
 Outcome<http::Response> seek(Task& task, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   std::map<client::TopicPartition, Offset> to;
   const CommittedMap given = TRY(offsets_of_body(call, 0));
   for (const auto& [at, place] : given) to[at] = place.offset;
@@ -247,16 +253,8 @@ Outcome<http::Response> seek_to_end(Task& task, Call& call) {
   return seek_to_edge(task, call, kLatestOffset);
 }
 
-// The records may have been fetched with another login of the user, whose groups gave more rights.
-Outcome<> check_reader(Task& task, Caller& caller, const ConsumerInstance::Offer& offer) {
-  if (caller.name().empty()) return {};
-  for (const auto& [at, count] : offer.counts)
-    TRY(caller.require(task, security::Operation::kRead, at.topic + "-value"));
-  return {};
-}
-
 Outcome<http::Response> consume(Task& task, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   const ConsumerSettings& settings = instance->settings();
   const std::string_view accept = call.request.header("accept").value_or("");
   const std::string type = v2_media_type(settings.format);
@@ -271,7 +269,7 @@ Outcome<http::Response> consume(Task& task, Call& call) {
   auto offer =
       TRY(instance->offer(task, size_max > 0 ? static_cast<size_t>(size_max) : SIZE_MAX, until));
   if (offer.counts.empty()) return http::Response{.body = offer.json, .type = type};
-  TRY(check_reader(task, *call.caller, offer));
+  TRY(check_reader(task, *call.caller, topics_among(offer.counts)));
 
   // Only a streamed response learns whether it was sent. The offer's lock ends before the instance.
   const auto held =
@@ -291,16 +289,17 @@ Outcome<http::Response> consume(Task& task, Call& call) {
 }
 
 Outcome<http::Response> commit(Task& task, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   std::optional<CommittedMap> offsets;
   // A client names the last record that it has processed, and Kafka stores the next offset.
   if (call.body.find("offsets") != nullptr) offsets = TRY(offsets_of_body(call, 1));
+  if (offsets) TRY(check_reader(task, *call.caller, topics_among(*offsets)));
   TRY(instance->commit(task, std::move(offsets), call.deadline));
   return call.reply(json::Array());
 }
 
 Outcome<http::Response> get_committed(Task& task, Call& call) {
-  const InstancePtr instance = TRY(instance_of(call));
+  const InstancePtr instance = TRY(instance_of(task, call));
   const auto partitions = TRY(partitions_of_body(call));
   const CommittedMap found = TRY(instance->committed(task, partitions, call.deadline));
   json::Array all;

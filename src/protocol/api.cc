@@ -9,7 +9,7 @@ constexpr int16_t kNever = Api::kNever;
 
 // As of Kafka 4.4: key, name, versions that are defined, versions that are advertised, first
 // flexible version of request and response. Rows stand at their key. The empty ones are
-// ZooKeeper's, withdrawn. The requests of streams groups have the versions of Kafka 4.3.
+// ZooKeeper's, withdrawn.
 constexpr ApiInfo kApis[] = {
     {ApiKey::kProduce, "Produce", {3, 13}, {0, 13}, 9, 9},
     {ApiKey::kFetch, "Fetch", {4, 18}, {4, 18}, 12, 12},
@@ -99,8 +99,8 @@ constexpr ApiInfo kApis[] = {
     {ApiKey::kWriteShareGroupState, "WriteShareGroupState", {0, 1}, {0, 1}, 0, 0},
     {ApiKey::kDeleteShareGroupState, "DeleteShareGroupState", {0, 0}, {0, 0}, 0, 0},
     {ApiKey::kReadShareGroupStateSummary, "ReadShareGroupStateSummary", {0, 1}, {0, 1}, 0, 0},
-    {ApiKey::kStreamsGroupHeartbeat, "StreamsGroupHeartbeat", {0, 0}, {0, 0}, 0, 0},
-    {ApiKey::kStreamsGroupDescribe, "StreamsGroupDescribe", {0, 0}, {0, 0}, 0, 0},
+    {ApiKey::kStreamsGroupHeartbeat, "StreamsGroupHeartbeat", {0, 1}, {0, 1}, 0, 0},
+    {ApiKey::kStreamsGroupDescribe, "StreamsGroupDescribe", {0, 1}, {0, 1}, 0, 0},
     {ApiKey::kDescribeShareGroupOffsets, "DescribeShareGroupOffsets", {0, 1}, {0, 1}, 0, 0},
     {ApiKey::kAlterShareGroupOffsets, "AlterShareGroupOffsets", {0, 0}, {0, 0}, 0, 0},
     {ApiKey::kDeleteShareGroupOffsets, "DeleteShareGroupOffsets", {0, 0}, {0, 0}, 0, 0},

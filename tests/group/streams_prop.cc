@@ -1,7 +1,7 @@
 // Goal: no task is ever active in two members of a streams group, no process has two copies of one,
-// and once all is calm every task has its owner. Method: threads that join, leave, die, revoke late
-// and miss responses, drawn from a number, against a coordinator whose log is committed late,
-// refused or lost, while topics and configs change.
+// and once all is calm every task has its owner. Method: threads that join, leave, die, revoke
+// late, replace static members and miss responses, drawn from a number, against a coordinator whose
+// log is committed late, refused or lost, while topics and configs change.
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
@@ -37,6 +37,7 @@ class StreamsStory {
   Thread fresh_thread() {
     Thread thread{{"m" + std::to_string(++started_), "p" + std::to_string(random_.below(3))}};
     thread.topology.push_back({.subtopology_id = "1", .source_topics = {"u"}});
+    if (random_.chance(1, 2)) thread.instance = "of-" + thread.id;
     return thread;
   }
 
@@ -66,8 +67,11 @@ class StreamsStory {
     } else if (what < 70) {
       thread.revoke();
     } else if (what < 73) {
-      if (random_.chance(2, 3)) (void)thread.leave(bench_);
+      const bool leaves = random_.chance(2, 3);
+      if (leaves) (void)thread.leave(bench_);
+      const std::optional<std::string> instance = thread.instance;
       thread = fresh_thread();
+      if (leaves && random_.chance(2, 3)) thread.instance = instance;
     } else if (what < 78) {
       const uint64_t most_ms = random_.chance(1, 4) ? 50'000 : 2'000;
       bench_.pass(Duration::from_ms(static_cast<int64_t>(random_.below(most_ms))));
@@ -140,12 +144,14 @@ class StreamsStory {
     bench_.commits_at_once = true;
     bench_.commit_all();
     resize_topics();
-    for (int round = 0; round < 30; ++round) {
+    for (int round = 0; round < 35; ++round) {
       for (Thread& thread : threads_) {
         thread.revoke();
         speak(thread);
         listen(thread);
-        if (round >= 4) RC_ASSERT(thread.last.error_code == ErrorCode::kNone);
+        // A leave may have been lost, and then the instance id is taken until its session ends.
+        const bool waits = round < 25 && thread.last.error_code == ErrorCode::kUnreleasedInstanceId;
+        if (round >= 4 && !waits) RC_ASSERT(thread.last.error_code == ErrorCode::kNone);
         check();
       }
       bench_.pass(2_s);

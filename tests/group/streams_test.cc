@@ -223,6 +223,72 @@ TEST_F(StreamsGroups, PassOnAShutdownUntilAllHaveLeft) {
   EXPECT_TRUE(a.statuses().empty());
 }
 
+TEST_F(StreamsGroups, KeepTheTasksOfAStaticMemberForItsSuccessor) {
+  a.instance = "one";
+  ASSERT_TRUE(stabilize(bench, {&a, &b}));
+  const TaskRoles tasks = a.owned;
+  const int32_t epoch = a.epoch;
+  const Request late = a.request();
+  StreamThread next{.id = "next", .process = "a", .endpoint = {{"moved", 80}}, .instance = "one"};
+  EXPECT_EQ(next.beat(bench), ErrorCode::kUnreleasedInstanceId);
+
+  ASSERT_EQ(a.leave(bench), ErrorCode::kNone);
+  bench.fail_over();
+  EXPECT_EQ(code_of(late), ErrorCode::kFencedMemberEpoch);
+  EXPECT_EQ(commit("a", epoch, 0), ErrorCode::kStaleMemberEpoch);
+  b.beat(bench);
+  EXPECT_EQ(names_of(b.given.active), "0_1");
+
+  ASSERT_EQ(next.beat(bench), ErrorCode::kNone);
+  EXPECT_EQ(next.given, tasks);
+  EXPECT_EQ(next.epoch, epoch) << "there was no rebalance";
+  EXPECT_EQ(commit("next", epoch, 0), ErrorCode::kNone);
+  EXPECT_EQ(code_of(late), ErrorCode::kFencedInstanceId);
+  const auto described = bench.streams_describe("g");
+  EXPECT_EQ(described.group_state, "Stable");
+  ASSERT_EQ(described.members.size(), 2u);
+  EXPECT_EQ(described.members[1].instance_id, "one");
+}
+
+TEST_F(StreamsGroups, GiveAwayTheTasksOfAStaticMemberThatStaysAway) {
+  a.instance = "one";
+  ASSERT_TRUE(stabilize(bench, {&a, &b}));
+  const Request late = a.request();
+  a.leave(bench);
+  for (int i = 0; i < 2; ++i) {
+    bench.pass(30_s);
+    b.beat(bench);
+  }
+  EXPECT_EQ(names_of(b.given.active), "0_0 0_1");
+  EXPECT_EQ(code_of(late), ErrorCode::kUnknownMemberId);
+}
+
+TEST_F(StreamsGroups, LetStaticMembersStartAgainAfterAShutdown) {
+  a.instance = "one";
+  ASSERT_TRUE(stabilize(bench, {&a}));
+  a.leave(bench, true);
+  b.instance = "one";
+  ASSERT_EQ(b.beat(bench), ErrorCode::kNone);
+  EXPECT_TRUE(b.statuses().empty());
+}
+
+TEST_F(StreamsGroups, GiveATaskToTheProcessThatReportsItsStores) {
+  bench.topics.streams->initial_rebalance_delay = 3_s;
+  const auto join = [&](StreamThread& thread, std::vector<StreamsTaskOffset> offsets) {
+    Request request = thread.request();
+    request.task_offsets = std::move(offsets);
+    return thread.hear(bench.get<StreamsBeatReply>(bench.streams_beat(request)));
+  };
+  ASSERT_EQ(join(a, {{"0", 1, 9}, {"0", 0, 2}, {"gone", 0, 1}}), ErrorCode::kNone);
+  ASSERT_EQ(join(b, {{"0", 0, 7}}), ErrorCode::kNone);
+  bench.pass(3_s);
+  ASSERT_TRUE(stabilize(bench, {&a, &b}));
+  EXPECT_EQ(names_of(a.given.active), "0_1");
+  EXPECT_EQ(names_of(b.given.active), "0_0");
+  EXPECT_EQ(bench.streams_describe("g").members.at(1).task_offsets,
+            (std::vector<StreamsTaskOffset>{{"0", 0, 7}}));
+}
+
 TEST_F(StreamsGroups, RefuseBadHeartbeatsAndChangeNothing) {
   bench.topics.streams->size_max = 2;
   ASSERT_TRUE(stabilize(bench, {&a}));
@@ -238,7 +304,11 @@ TEST_F(StreamsGroups, RefuseBadHeartbeatsAndChangeNothing) {
       [](Request& r) { r.member_id.resize(256, 'm'); },
       [](Request& r) { r.process_id = std::string(256, 'p'); },
       [](Request& r) { r.user_endpoint = StreamsEndpoint{std::string(256, 'h'), 80}; },
-      [](Request& r) { r.instance_id = "static"; },
+      [](Request& r) { r.instance_id = ""; },
+      [](Request& r) { r.task_offsets = {{{"0", 1, 5}, {"0", 1, 6}}}; },
+      [](Request& r) { r.task_end_offsets = {{{std::string(65, 's'), 0, 5}}}; },
+      [](Request& r) { r.task_offsets.emplace(kStreamsTasksMax + 1); },
+      [](Request& r) { r.warmup_tasks = {{{"0", {0}}}}; },
       [](Request& r) { r.rebalance_timeout_ms = -1; },
       [](Request& r) { r.topology.reset(); },
       [](Request& r) { r.topology->epoch = 1; },

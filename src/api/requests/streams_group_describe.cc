@@ -12,8 +12,14 @@ Outcome<StreamsGroupDescribeResponse> streams_group_describe(const Request& requ
                                                              StreamsGroupDescribeRequest message) {
   if (!serves_streams_groups(request.broker))
     return refuse_each<StreamsGroupDescribeResponse>(message, ErrorCode::kUnsupportedVersion);
+  // Kafka answers the same unless it has a plugin that stores descriptions.
+  const auto add_status = [is_wanted = message.include_topology_description](auto& group) {
+    if (is_wanted)
+      group.topology_description_status =
+          StreamsGroupDescribeResponse::DescriptionStatus::kNotStored;
+  };
   return describe_each(request, std::move(message), &group::Service::streams_describe,
-                       "StreamsGroupDescribe");
+                       "StreamsGroupDescribe", add_status);
 }
 
 }  // namespace taffrail::handlers

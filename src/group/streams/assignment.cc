@@ -53,8 +53,9 @@ std::string_view StreamsGroup::assign_if_due(const Call& call, const StreamsOpti
   std::vector<StreamsCandidate> members;
   for (const auto& [id, member] : state_.members) {
     ids.push_back(id);
-    members.push_back(
-        {meta_of(id).process_id, member.target ? roles_in(*member.target) : TaskRoles()});
+    members.push_back({meta_of(id).process_id,
+                       member.target ? roles_in(*member.target) : TaskRoles(),
+                       sessions_.at(id).task_offsets});
   }
   const std::vector<TaskRoles> targets = assign_tasks(layout(), members, configs.standby_replicas);
   for (size_t i = 0; i < ids.size(); ++i) {

@@ -1,6 +1,7 @@
 #include "group/streams/assignor.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <tuple>
@@ -42,7 +43,9 @@ class TaskAssignor {
     bool is_stateful = false;
     std::vector<size_t> were_active = {};   ///< Members.
     std::vector<size_t> were_standby = {};  ///< Members.
-    std::vector<size_t> copies = {};        ///< Processes; the first has the active task.
+    /// The offsets and the members that have reported its stores, the most advanced first.
+    std::vector<std::pair<int64_t, size_t>> stores = {};
+    std::vector<size_t> copies = {};  ///< Processes; the first has the active task.
   };
 
   void list_tasks(const TopologyLayout& layout, const std::vector<StreamsCandidate>& members) {
@@ -51,19 +54,24 @@ class TaskAssignor {
       ranges[id] = {entries_.size(), part.tasks};
       for (int32_t p = 0; p < part.tasks; ++p) entries_.push_back({{id, p}, part.is_stateful});
     }
+    const auto find = [&](std::string_view subtopology, int32_t partition) -> Entry* {
+      const auto range = ranges.find(subtopology);
+      if (range == ranges.end() || partition < 0 || partition >= range->second.second)
+        return nullptr;
+      return &entries_[range->second.first + static_cast<size_t>(partition)];
+    };
     const auto remember = [&](const TaskSet& tasks, auto list, size_t member) {
-      for (const StreamsTask& task : tasks) {
-        const auto range = ranges.find(task.subtopology);
-        if (range == ranges.end() || task.partition < 0 || task.partition >= range->second.second)
-          continue;
-        (entries_[range->second.first + static_cast<size_t>(task.partition)].*list)
-            .push_back(member);
-      }
+      for (const StreamsTask& task : tasks)
+        if (Entry* entry = find(task.subtopology, task.partition)) (entry->*list).push_back(member);
     };
     for (size_t i = 0; i < members.size(); ++i) {
       remember(members[i].previous.active, &Entry::were_active, i);
       remember(members[i].previous.standby, &Entry::were_standby, i);
+      for (const protocol::StreamsTaskOffset& stored : members[i].stored)
+        if (Entry* entry = find(stored.subtopology_id, stored.partition))
+          entry->stores.emplace_back(stored.offset, i);
     }
+    for (Entry& entry : entries_) std::ranges::sort(entry.stores, std::greater());
   }
 
   size_t load_of(size_t member) const { return std::get<0>(loads_[member]); }
@@ -119,6 +127,8 @@ class TaskAssignor {
       for (const auto* members : {&entry->were_active, &entry->were_standby})
         for (const size_t member : *members)
           if (entry->is_stateful) offer(*entry, lightest_beside(member));
+    for (Entry* entry : order)
+      for (const auto& [offset, member] : entry->stores) offer(*entry, lightest_beside(member));
     for (const bool stateful : {true, false})
       for (Entry& entry : entries_)
         if (entry.is_stateful == stateful && entry.copies.empty()) give_to_lightest(entry);
@@ -131,11 +141,16 @@ class TaskAssignor {
     const auto wants_more = [&](const Entry& entry) {
       return entry.is_stateful && entry.copies.size() <= standbys;
     };
-    for (Entry* entry : by_partition())
+    const auto offer = [&](Entry& entry, size_t member) {
+      if (wants_more(entry) && load_of(member) < share && !has_copy_beside(entry, member))
+        give(entry, member);
+    };
+    const std::vector<Entry*> order = by_partition();
+    for (Entry* entry : order)
       for (const auto* members : {&entry->were_standby, &entry->were_active})
-        for (const size_t member : *members)
-          if (wants_more(*entry) && load_of(member) < share && !has_copy_beside(*entry, member))
-            give(*entry, member);
+        for (const size_t member : *members) offer(*entry, member);
+    for (Entry* entry : order)
+      for (const auto& [offset, member] : entry->stores) offer(*entry, lightest_beside(member));
     for (Entry& entry : entries_)
       while (wants_more(entry)) give_to_lightest(entry);
   }

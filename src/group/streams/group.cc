@@ -45,7 +45,13 @@ void StreamsGroup::apply(const Record& record) {
     hold(current->name, current_of(current->name), false);
     if (current->value) hold(current->name, *current->value, true);
     if (meta_of(current->name).user_endpoint) endpoints_.reset();
-  } else if (std::holds_alternative<StreamsMemberRecord>(record)) {
+  } else if (const auto* member = std::get_if<StreamsMemberRecord>(&record)) {
+    if (const auto& old = meta_of(member->name).instance_id)
+      if (const auto it = instances_.find(*old);
+          it != instances_.end() && it->second == member->name)
+        instances_.erase(it);
+    if (member->value && member->value->instance_id)
+      instances_[*member->value->instance_id] = member->name;
     endpoints_.reset();
   } else if (const auto* topology = std::get_if<StreamsTopologyRecord>(&record)) {
     layout_.reset();
@@ -93,6 +99,11 @@ const StreamsGroup::Current& StreamsGroup::current_of(const std::string& member)
   return it == state_.members.end() || !it->second.current ? kNone : *it->second.current;
 }
 
+const std::string* StreamsGroup::holder_of(const Request& request) const {
+  const auto it = request.instance_id ? instances_.find(*request.instance_id) : instances_.end();
+  return it == instances_.end() ? nullptr : &it->second;
+}
+
 const TopologyLayout& StreamsGroup::layout() {
   if (layout_ && layout_version_ == topics_.version()) return *layout_;
   static const Subtopologies kNone;
@@ -116,12 +127,41 @@ void StreamsGroup::remove_members(const std::vector<std::string>& ids, WallTime 
   value.unknown_tags = {};
   if (ids.size() == size()) set_empty_since(value.unknown_tags, wall.ms);
   emit(StreamsEpochRecord{id_, std::move(value)}, out);
-  for (const std::string& id : ids) {
-    emit(StreamsCurrentRecord{id_, id, {}}, out);
-    emit(StreamsTargetRecord{id_, id, {}}, out);
-    emit(StreamsMemberRecord{id_, id, {}}, out);
-    sessions_.erase(id);
+  for (const std::string& id : ids) erase_member(id, out);
+}
+
+void StreamsGroup::erase_member(const std::string& id, Effects& out) {
+  emit(StreamsCurrentRecord{id_, id, {}}, out);
+  emit(StreamsTargetRecord{id_, id, {}}, out);
+  emit(StreamsMemberRecord{id_, id, {}}, out);
+  sessions_.erase(id);
+}
+
+void StreamsGroup::leave(const Beat& beat, Effects& out) {
+  const std::string& id = beat.request.member_id;
+  if (beat.request.member_epoch == Request::kLeave) {
+    out.changes.push_back({Change::Kind::kLeft, id});
+    return remove_members({id}, beat.wall, out);
   }
+  // Its tasks wait for a successor until its session ends. It keeps no previous epoch, so that a
+  // late heartbeat cannot bring it back and lock the successor out.
+  Current away{.member_epoch = Request::kLeaveForAWhile,
+               .previous_member_epoch = Request::kLeaveForAWhile};
+  away.active_tasks = current_of(id).active_tasks;
+  away.standby_tasks = current_of(id).standby_tasks;
+  emit(StreamsCurrentRecord{id_, id, std::move(away)}, out);
+  sessions_.at(id).revocation_ends = Instant::never();
+}
+
+// The successor inherits the target, and gets its tasks from reconcile(). It may run in another
+// process, which may already have a copy of one of them (I-G9).
+void StreamsGroup::replace(const std::string& old_id, const std::string& id, Effects& out) {
+  CHECK(is_away(old_id) && !state_.members.contains(id), "a new member replaces one that has left");
+  const StreamsState::Member old = state_.members.at(old_id);
+  out.changes.push_back({Change::Kind::kReplaced, old_id});
+  erase_member(old_id, out);
+  emit(StreamsMemberRecord{id_, id, old.meta}, out);
+  if (old.target) emit(StreamsTargetRecord{id_, id, old.target}, out);
 }
 
 void StreamsGroup::evict_all(WallTime wall, Effects& out) {

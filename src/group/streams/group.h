@@ -5,6 +5,9 @@
 // so is the method: a decision changes the state at once by the records that it puts into Effects,
 // and undo() takes them back. No member gets an active task before its previous owner has confirmed
 // the revocation, and no process has two copies of a task (I-G9).
+//
+// A static member has an instance id. If it leaves with the epoch -2, its tasks stay with it until
+// its session ends, and the next member that joins with that instance id takes its place.
 #pragma once
 
 #include <cstdint>
@@ -95,6 +98,8 @@ class StreamsGroup {
     Instant ends;
     Instant revocation_ends = Instant::never();
     int resends = 0;  ///< How often its unconfirmed assignment is still to be sent.
+    std::vector<protocol::StreamsTaskOffset> task_offsets = {};
+    std::vector<protocol::StreamsTaskOffset> task_end_offsets = {};
   };
   /// The members that have a task, or are giving it up.
   struct Holders {
@@ -113,14 +118,23 @@ class StreamsGroup {
   void resume_sessions(Instant now, int resends);
   const Meta& meta_of(const std::string& member) const;
   const Current& current_of(const std::string& member) const;
+  /// The member that has the request's instance id; null if there is none.
+  const std::string* holder_of(const Request& request) const;
+  bool is_away(const std::string& member) const {
+    return current_of(member).member_epoch == Request::kLeaveForAWhile;
+  }
   int32_t target_epoch() const {
     return state_.target_epoch ? state_.target_epoch->assignment_epoch : 1;
   }
   StreamsOptions configs() const { return topics_.streams_options(id_, options_.streams); }
   const TopologyLayout& layout();
   void remove_members(const std::vector<std::string>& ids, WallTime wall, Effects& out);
+  void erase_member(const std::string& id, Effects& out);
+  void leave(const Beat& beat, Effects& out);
+  void replace(const std::string& old_id, const std::string& id, Effects& out);
 
   // streams/heartbeat.cc
+  std::optional<StreamsRefusal> check_instance(const Request& request) const;
   std::optional<StreamsRefusal> check_member(const Request& request,
                                              const std::optional<TaskRoles>& owned) const;
   std::optional<StreamsRefusal> check_against_topology(const Request& request,
@@ -148,6 +162,7 @@ class StreamsGroup {
   StreamsState state_;
   // What follows from `state_` and the topics.
   std::map<StreamsTask, Holders> holders_;
+  std::map<std::string, std::string> instances_;     ///< Member ids, by instance id.
   std::multimap<std::string, std::string> readers_;  ///< Subtopology ids, by input topic.
   std::optional<TopologyLayout> layout_;
   int64_t layout_version_ = 0;  ///< The version of the topics that `layout_` is for.

@@ -101,6 +101,7 @@ DescribedStreams::DescribedGroup StreamsGroup::describe() {
   out.group_state = state_name();
   out.group_epoch = epoch();
   out.assignment_epoch = target_epoch();
+  out.assignor_name = "sticky";
   auto& parts = (out.topology = DescribedStreams::Topology())->subtopologies.emplace();
   if (state_.topology) {
     out.topology->epoch = state_.topology->epoch;
@@ -112,6 +113,7 @@ DescribedStreams::DescribedGroup StreamsGroup::describe() {
     DescribedStreams::Member& shown = out.members.emplace_back();
     shown.member_id = id;
     shown.member_epoch = current_of(id).member_epoch;
+    shown.instance_id = meta.instance_id;
     shown.rack_id = meta.rack_id;
     shown.client_id = meta.client_id;
     shown.client_host = meta.client_host;
@@ -119,6 +121,8 @@ DescribedStreams::DescribedGroup StreamsGroup::describe() {
     shown.process_id = meta.process_id;
     shown.user_endpoint = meta.user_endpoint;
     shown.client_tags = meta.client_tags;
+    shown.task_offsets = sessions_.at(id).task_offsets;
+    shown.task_end_offsets = sessions_.at(id).task_end_offsets;
     shown.assignment = described_tasks(roles_in(current_of(id)));
     if (member.target) shown.target_assignment = described_tasks(roles_in(*member.target));
   }

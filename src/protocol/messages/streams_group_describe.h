@@ -16,20 +16,23 @@ namespace taffrail::protocol {
 
 struct StreamsGroupDescribeResponse;
 
+/// v1 names the assignor (KIP-1357), and may ask for the nodes of the topology (KIP-1331).
 struct StreamsGroupDescribeRequest {
   static constexpr Api kApi{.key = ApiKey::kStreamsGroupDescribe,
                             .name = "StreamsGroupDescribeRequest",
-                            .versions = {0, 0},
+                            .versions = {0, 1},
                             .flexible_from = 0};
   using Response = StreamsGroupDescribeResponse;
 
   std::vector<std::string> group_ids = {};
   bool include_authorized_operations = false;
+  bool include_topology_description = false;
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("group_ids", self.group_ids);
     walk("include_authorized_operations", self.include_authorized_operations);
+    walk("include_topology_description", self.include_topology_description, since(1));
   }
   bool operator==(const StreamsGroupDescribeRequest&) const = default;
 };
@@ -120,6 +123,65 @@ struct StreamsGroupDescribeResponse {
     bool operator==(const Member&) const = default;
   };
 
+  struct Node {
+    std::string name = {};
+    int8_t node_type = 0;  ///< 1: source; 2: processor; 3: sink.
+    std::vector<std::string> source_topics = {};
+    std::optional<std::string> sink_topic = {};
+    std::vector<std::string> stores = {};
+    std::vector<std::string> successors = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("name", self.name);
+      walk("node_type", self.node_type);
+      walk("source_topics", self.source_topics);
+      walk("sink_topic", self.sink_topic);
+      walk("stores", self.stores);
+      walk("successors", self.successors);
+    }
+    bool operator==(const Node&) const = default;
+  };
+
+  struct SubtopologyNodes {
+    std::string subtopology_id = {};
+    std::vector<Node> nodes = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("subtopology_id", self.subtopology_id);
+      walk("nodes", self.nodes);
+    }
+    bool operator==(const SubtopologyNodes&) const = default;
+  };
+
+  struct GlobalStore {
+    Node source = {};
+    Node processor = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("source", self.source);
+      walk("processor", self.processor);
+    }
+    bool operator==(const GlobalStore&) const = default;
+  };
+
+  /// Kafka's brokers have it only with a plugin that stores it. Ours never have it.
+  struct TopologyDescription {
+    std::vector<SubtopologyNodes> subtopologies = {};
+    std::vector<GlobalStore> global_stores = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("subtopologies", self.subtopologies);
+      walk("global_stores", self.global_stores);
+    }
+    bool operator==(const TopologyDescription&) const = default;
+  };
+
+  enum class DescriptionStatus : int8_t { kNotRequested, kNotStored, kError, kAvailable };
+
   struct DescribedGroup {
     ErrorCode error_code = ErrorCode::kNone;
     std::optional<std::string> error_message = {};
@@ -130,6 +192,9 @@ struct StreamsGroupDescribeResponse {
     std::optional<Topology> topology = {};
     std::vector<Member> members = {};
     int32_t authorized_operations = kNoAuthorizedOperations;
+    std::optional<TopologyDescription> topology_description = {};
+    DescriptionStatus topology_description_status = DescriptionStatus::kNotRequested;
+    std::optional<std::string> assignor_name = {};  ///< Null with an error.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -142,6 +207,9 @@ struct StreamsGroupDescribeResponse {
       walk("topology", self.topology);
       walk("members", self.members);
       walk("authorized_operations", self.authorized_operations);
+      walk("topology_description", self.topology_description, since(1));
+      walk("topology_description_status", self.topology_description_status, since(1));
+      walk("assignor_name", self.assignor_name, since(1).ignorable());
     }
     bool operator==(const DescribedGroup&) const = default;
   };

@@ -39,10 +39,11 @@ struct StreamsStatus {
 struct StreamsGroupHeartbeatResponse;
 
 /// A field that is null, or -1 where there is no null, has not changed since the last heartbeat.
+/// Clients send task offsets only from v1 on.
 struct StreamsGroupHeartbeatRequest {
   static constexpr Api kApi{.key = ApiKey::kStreamsGroupHeartbeat,
                             .name = "StreamsGroupHeartbeatRequest",
-                            .versions = {0, 0},
+                            .versions = {0, 1},
                             .flexible_from = 0};
   using Response = StreamsGroupHeartbeatResponse;
 
@@ -130,12 +131,14 @@ struct StreamsGroupHeartbeatResponse {
   std::string member_id = {};
   int32_t member_epoch = 0;
   int32_t heartbeat_interval_ms = 0;
-  int32_t acceptable_recovery_lag = 0;
+  int32_t acceptable_recovery_lag_legacy = 0;
   int32_t task_offset_interval_ms = 0;
+  int64_t acceptable_recovery_lag = -1;  ///< It concerns only warm-up tasks. -1: there is none.
   std::optional<std::vector<StreamsStatus>> status = std::vector<StreamsStatus>();
   std::optional<std::vector<StreamsTaskIds>> active_tasks = {};
   std::optional<std::vector<StreamsTaskIds>> standby_tasks = {};
   std::optional<std::vector<StreamsTaskIds>> warmup_tasks = {};
+  bool topology_description_required = false;  ///< Asks for the topology's nodes (KIP-1331).
   int32_t endpoint_information_epoch = 0;
   std::optional<std::vector<EndpointPartitions>> partitions_by_user_endpoint = {};
   UnknownTags unknown_tags = {};
@@ -147,12 +150,14 @@ struct StreamsGroupHeartbeatResponse {
     walk("member_id", self.member_id);
     walk("member_epoch", self.member_epoch);
     walk("heartbeat_interval_ms", self.heartbeat_interval_ms);
-    walk("acceptable_recovery_lag", self.acceptable_recovery_lag);
+    walk("acceptable_recovery_lag_legacy", self.acceptable_recovery_lag_legacy, until(0));
     walk("task_offset_interval_ms", self.task_offset_interval_ms);
+    walk("acceptable_recovery_lag", self.acceptable_recovery_lag, since(1).ignorable());
     walk("status", self.status);
     walk("active_tasks", self.active_tasks);
     walk("standby_tasks", self.standby_tasks);
     walk("warmup_tasks", self.warmup_tasks);
+    walk("topology_description_required", self.topology_description_required, since(1));
     walk("endpoint_information_epoch", self.endpoint_information_epoch);
     walk("partitions_by_user_endpoint", self.partitions_by_user_endpoint);
   }

@@ -33,7 +33,7 @@ StreamsGroupHeartbeatResponse to_coordinator(BrokerWorld& w, uint32_t& at, const
     w.run(
         [&](Wire& wire) {
           (void)wire.ask(FindCoordinatorRequest{.key = request.group_id}, 3);
-          response = wire.ask(request, 0);
+          response = wire.ask(request, request.task_offsets ? 1 : 0);
         },
         at);
     const int code = static_cast<int>(response.error_code);
@@ -81,7 +81,10 @@ TEST(StreamsGroupsInACluster, CreateTheirTopicsAndOutliveTheirCoordinator) {
   const uint32_t killed = at;
   w.world.kill(w.cluster.broker(killed));
   beat.member_epoch = ready.member_epoch;
+  beat.task_offsets = {{{"0", 1, 42}}};
   const auto later = to_coordinator(w, at, beat, killed);
+  EXPECT_EQ(later.task_offset_interval_ms, 60'000);
+  EXPECT_FALSE(later.topology_description_required);
   EXPECT_EQ(later.error_code, ErrorCode::kNone);
   EXPECT_EQ(later.member_epoch, ready.member_epoch);
   w.run(
@@ -90,6 +93,12 @@ TEST(StreamsGroupsInACluster, CreateTheirTopicsAndOutliveTheirCoordinator) {
         const auto described = wire.ask(StreamsGroupDescribeRequest{{"g"}}, 0).groups.at(0);
         EXPECT_EQ(described.group_state, "Stable");
         EXPECT_EQ(described.members.at(0).assignment.active_tasks, tasks);
+        EXPECT_EQ(described.members.at(0).task_offsets, beat.task_offsets);
+        using enum StreamsGroupDescribeResponse::DescriptionStatus;
+        const auto newer =
+            wire.ask(StreamsGroupDescribeRequest{{"g"}, false, true}, 1).groups.at(0);
+        EXPECT_EQ(newer.assignor_name, "sticky");
+        EXPECT_EQ(newer.topology_description_status, kNotStored);
         const auto commit_in = [&](int32_t epoch) {
           OffsetCommitRequest request{.group_id = "g"};
           request.member_id = "thread";

@@ -38,6 +38,7 @@ struct StreamThread {
   std::string process = id;
   Subtopologies topology = counting_topology();
   std::optional<StreamsEndpoint> endpoint = {};
+  std::optional<std::string> instance = {};
   int32_t epoch = 0;
   int32_t endpoint_epoch = -1;
   TaskRoles given = {};  ///< The last assignment.
@@ -48,6 +49,7 @@ struct StreamThread {
   Request request() {
     Request r{.group_id = "g", .member_id = id, .member_epoch = epoch};
     r.endpoint_information_epoch = endpoint_epoch;
+    r.instance_id = instance;
     if (epoch == 0) {
       r.rebalance_timeout_ms = 30'000;
       r.topology = Request::Topology{0, topology, {}};
@@ -89,6 +91,7 @@ struct StreamThread {
   }
   ErrorCode leave(Bench& bench, bool shutdown = false) {
     Request r{.group_id = "g", .member_id = id, .member_epoch = Request::kLeave};
+    if ((r.instance_id = instance)) r.member_epoch = Request::kLeaveForAWhile;
     r.shutdown_application = shutdown;
     epoch = 0;
     given = owned = {};

@@ -158,6 +158,7 @@ constexpr ServedApi kServed[] = {
         .lists = kLongChanges),
     API(StreamsGroupDescribe, describes_groups, streams_group_describe, on_groups,
         .lists = kLongLists, .answer = kLarge),
+    API(UnregisterController, alters_cluster, unregister_controller, here),
     API(DescribeAcls, describes_cluster, describe_acls, here, .answer = kLarge),
     API(DescribeUserScramCredentials, describes_cluster, describe_user_scram_credentials, here,
         .lists = kLongLists, .answer = kLarge),

@@ -73,6 +73,7 @@
 #include "protocol/messages/sync_group.h"
 #include "protocol/messages/txn_offset_commit.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 #include "protocol/messages/update_features.h"
 #include "protocol/messages/write_txn_markers.h"
 #include "protocol/records/consumer_group_records.h"
@@ -108,29 +109,29 @@ void for_each_message(Visit&& visit) {
                  StreamsGroupMetadataValue, StreamsGroupMemberMetadataValue,
                  StreamsGroupTargetAssignmentMetadataValue, StreamsGroupTargetAssignmentMemberValue,
                  StreamsGroupCurrentMemberAssignmentValue, StreamsGroupTopologyValue>(visit);
-  visit_apis<AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
-             AlterClientQuotasRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
-             AlterReplicaLogDirsRequest, AlterShareGroupOffsetsRequest,
-             AlterUserScramCredentialsRequest, ApiVersionsRequest, ConsumerGroupDescribeRequest,
-             ConsumerGroupHeartbeatRequest, CreateAclsRequest, CreateDelegationTokenRequest,
-             CreatePartitionsRequest, CreateTopicsRequest, DeleteAclsRequest, DeleteGroupsRequest,
-             DeleteRecordsRequest, DeleteShareGroupOffsetsRequest, DeleteTopicsRequest,
-             DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
-             DescribeConfigsRequest, DescribeDelegationTokenRequest, DescribeGroupsRequest,
-             DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest,
-             DescribeShareGroupOffsetsRequest, DescribeTopicPartitionsRequest,
-             DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, ElectLeadersRequest,
-             EndTxnRequest, ExpireDelegationTokenRequest, FetchRequest, FindCoordinatorRequest,
-             GetTelemetrySubscriptionsRequest, HeartbeatRequest, IncrementalAlterConfigsRequest,
-             InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListConfigResourcesRequest,
-             ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest,
-             ListTransactionsRequest, MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest,
-             OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, PushTelemetryRequest,
-             RemoveRaftVoterRequest, RenewDelegationTokenRequest, SaslAuthenticateRequest,
-             SaslHandshakeRequest, ShareAcknowledgeRequest, ShareFetchRequest,
-             ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, StreamsGroupDescribeRequest,
-             StreamsGroupHeartbeatRequest, SyncGroupRequest, TxnOffsetCommitRequest,
-             UnregisterBrokerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest>(visit);
+  visit_apis<
+      AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
+      AlterClientQuotasRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
+      AlterReplicaLogDirsRequest, AlterShareGroupOffsetsRequest, AlterUserScramCredentialsRequest,
+      ApiVersionsRequest, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest,
+      CreateAclsRequest, CreateDelegationTokenRequest, CreatePartitionsRequest, CreateTopicsRequest,
+      DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteShareGroupOffsetsRequest,
+      DeleteTopicsRequest, DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
+      DescribeConfigsRequest, DescribeDelegationTokenRequest, DescribeGroupsRequest,
+      DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest,
+      DescribeShareGroupOffsetsRequest, DescribeTopicPartitionsRequest, DescribeTransactionsRequest,
+      DescribeUserScramCredentialsRequest, ElectLeadersRequest, EndTxnRequest,
+      ExpireDelegationTokenRequest, FetchRequest, FindCoordinatorRequest,
+      GetTelemetrySubscriptionsRequest, HeartbeatRequest, IncrementalAlterConfigsRequest,
+      InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListConfigResourcesRequest,
+      ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest,
+      ListTransactionsRequest, MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest,
+      OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, PushTelemetryRequest,
+      RemoveRaftVoterRequest, RenewDelegationTokenRequest, SaslAuthenticateRequest,
+      SaslHandshakeRequest, ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupDescribeRequest,
+      ShareGroupHeartbeatRequest, StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest,
+      SyncGroupRequest, TxnOffsetCommitRequest, UnregisterBrokerRequest,
+      UnregisterControllerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest>(visit);
 }
 
 }  // namespace taffrail::protocol

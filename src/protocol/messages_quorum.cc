@@ -6,6 +6,7 @@
 #include "protocol/messages/list_config_resources.h"
 #include "protocol/messages/remove_raft_voter.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 #include "protocol/messages/update_features.h"
 #include "protocol/walks.h"
 
@@ -18,6 +19,7 @@ TAFFRAIL_API(DescribeQuorumRequest);
 TAFFRAIL_API(ListConfigResourcesRequest);
 TAFFRAIL_API(RemoveRaftVoterRequest);
 TAFFRAIL_API(UnregisterBrokerRequest);
+TAFFRAIL_API(UnregisterControllerRequest);
 TAFFRAIL_API(UpdateFeaturesRequest);
 
 }  // namespace taffrail::protocol

@@ -287,6 +287,7 @@ void Cases::add_cluster() {
                            [this](auto& r, int16_t) { name_topic(r.topic_partitions.emplace()); });
   add<UpdateFeaturesRequest>({cluster(kAlter)});
   add<UnregisterBrokerRequest>({cluster(kAlter)});
+  add<UnregisterControllerRequest>({cluster(kAlter)});
   add<AddRaftVoterRequest>({cluster(kAlter)});
   add<RemoveRaftVoterRequest>({cluster(kAlter)});
 }

@@ -65,6 +65,20 @@ TEST(SeparateControllers, AreCheckedAndRemovedThroughBrokers) {
   t.ok({"cluster", "health"});
 }
 
+TEST(SeparateControllers, AreUnregisteredByKafkasToolOnceTheyAreDown) {
+  Terminal t(2, with_three_controllers);
+  t.world.run_for(3_s);
+  const auto unregister = [&](const char* id) {
+    return t.type({"kafka-cluster", "unregister-controller", "--id", id});
+  };
+  EXPECT_THAT(unregister("3").error, HasSubstr("is alive"));
+  EXPECT_THAT(unregister("4").error, HasSubstr("It is a broker"));
+  t.world.kill(t.cluster.broker(2));
+  t.world.run_for(5_s);
+  EXPECT_EQ(unregister("3").out, "Controller 3 is no longer registered.\n");
+  EXPECT_THAT(unregister("3").error, HasSubstr("Node 3 is not registered as a controller."));
+}
+
 TEST(SeparateControllers, ABrokerWithReplicasRefusesTheRole) {
   bool as_controller = false;
   Terminal t(3, [&](sim::World&) {

@@ -134,7 +134,7 @@ TEST(Includes, ASourceFilePullsInTensOfProjectHeadersNotHundreds) {
     collect(path, headers);
     weights.push_back({headers.size(), path});
     // A test of a broker reads the ninety headers of Kafka's messages besides those of the node.
-    EXPECT_LT(headers.size(), path.starts_with("tests/") ? 210u : 186u) << path;
+    EXPECT_LT(headers.size(), path.starts_with("tests/") ? 211u : 186u) << path;
   }
   std::sort(weights.rbegin(), weights.rend());
   std::printf("most project headers behind one file:\n");

@@ -54,13 +54,14 @@ void probe_quorum(Prober& p) {
 }
 
 void probe_membership(Prober& p) {
-  const uint64_t which = p.draws.draw(3, "which request");
+  const uint64_t which = p.draws.draw(4, "which request");
   if (which == 0) p.ask(protocol::UnregisterBrokerRequest{kAbsentBroker}, {cluster(kAlter)});
   if (which == 1)
     p.ask(protocol::AddRaftVoterRequest{.timeout_ms = 100, .voter_id = kAbsentBroker},
           {cluster(kAlter)});
   if (which == 2)
     p.ask(protocol::RemoveRaftVoterRequest{.voter_id = kAbsentBroker}, {cluster(kAlter)});
+  if (which == 3) p.ask(protocol::UnregisterControllerRequest{kAbsentBroker}, {cluster(kAlter)});
 }
 
 void probe_features(Prober& p) {
@@ -245,7 +246,8 @@ std::vector<AccessProbe> cluster_probes() {
       on_cluster_probe<DescribeClientQuotasRequest, kDescribeConfigs>(),
       on_cluster_probe<ListConfigResourcesRequest, kDescribeConfigs>(),
       {{ApiKey::kDescribeQuorum}, probe_quorum},
-      {{ApiKey::kUnregisterBroker, ApiKey::kAddRaftVoter, ApiKey::kRemoveRaftVoter},
+      {{ApiKey::kUnregisterBroker, ApiKey::kAddRaftVoter, ApiKey::kRemoveRaftVoter,
+        ApiKey::kUnregisterController},
        probe_membership,
        2},
       {{ApiKey::kUpdateFeatures}, probe_features},

@@ -16,6 +16,7 @@
 #include "protocol/messages/list_partition_reassignments.h"
 #include "protocol/messages/remove_raft_voter.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 #include "protocol/messages/update_features.h"
 #include "runtime/log.h"
 
@@ -187,6 +188,13 @@ Ruling<protocol::UnregisterBrokerResponse> alters_cluster(
     Guard& guard, protocol::UnregisterBrokerRequest& message) {
   return guard_cluster<protocol::UnregisterBrokerResponse>(
       guard, Operation::kAlter, fmt::format("unregister broker {}", message.broker_id.value));
+}
+
+Ruling<protocol::UnregisterControllerResponse> alters_cluster(
+    Guard& guard, protocol::UnregisterControllerRequest& message) {
+  return guard_cluster<protocol::UnregisterControllerResponse>(
+      guard, Operation::kAlter,
+      fmt::format("unregister controller {}", message.controller_id.value));
 }
 
 Ruling<protocol::AddRaftVoterResponse> alters_cluster(Guard& guard,

@@ -62,6 +62,8 @@ Outcome<protocol::ApiVersionsResponse> api_versions(const Request& request,
     response.error_code = ErrorCode::kInvalidRequest;
     return response;
   }
+  if (message.cluster_id.has_value() != (message.node_id != -1))
+    return protocol::ApiVersionsResponse{.error_code = ErrorCode::kInvalidRequest};
   // KIP-1242: the client believes to be somewhere else; it starts over from its bootstrap
   // addresses.
   const bool elsewhere =

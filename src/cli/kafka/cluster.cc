@@ -1,5 +1,5 @@
 // kafka-cluster and kafka-broker-api-versions: org.apache.kafka.tools.ClusterTool and
-// BrokerApiVersionsCommand of Kafka 4.3. Health checks of containers call both.
+// BrokerApiVersionsCommand of Kafka 4.4. Health checks of containers call both.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -11,6 +11,7 @@
 #include "client/admin/cluster_admin.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/unregister_controller.h"
 
 namespace taffrail::cli {
 namespace {
@@ -26,25 +27,30 @@ constexpr auto kClusterOptions = std::to_array<KafkaOption>({
     with_letter(kCommandConfigOption, 'c'),
     {"config", KafkaOption::kValue, "Deprecated: use --command-config."},
     with_letter(kHelpOption, 'h'),
-    with_letter({"id", KafkaOption::kInt, "With unregister: the id of the broker."}, 'i'),
+    with_letter(
+        {"id", KafkaOption::kInt, "With unregister or unregister-controller: the id of the node."},
+        'i'),
     {"include-fenced-brokers", KafkaOption::kNothing,
      "With list-endpoints: also list the brokers that are down."},
 });
 
 Result<bool> check_cluster_tool(KafkaArguments& given) {
   const std::vector<std::string>& words = given.other_words();
-  if (words.size() != 1 ||
-      (words[0] != "cluster-id" && words[0] != "unregister" && words[0] != "list-endpoints"))
+  constexpr std::array<std::string_view, 5> kActions{"api-versions", "cluster-id", "list-endpoints",
+                                                     "unregister", "unregister-controller"};
+  if (words.size() != 1 || std::ranges::count(kActions, words[0]) == 0)
     return fail(Errc::kInvalid,
-                "Command must include exactly one action: cluster-id, unregister, list-endpoints");
+                "Command must include exactly one action: cluster-id, unregister, "
+                "unregister-controller, list-endpoints, api-versions");
+  const bool unregisters = words[0].starts_with("unregister");
   if (given.has("config") && given.has("command-config"))
     return fail(Errc::kInvalid, "--config and --command-config cannot be specified together.");
-  if (words[0] == "unregister") TRY(given.require("id"));
-  if (words[0] != "unregister" && given.has("id"))
-    return fail(Errc::kInvalid, "--id can only be used with unregister");
+  if (unregisters) TRY(given.require("id"));
+  if (!unregisters && given.has("id"))
+    return fail(Errc::kInvalid, "--id can only be used with unregister or unregister-controller");
   if (words[0] != "list-endpoints" && given.has("include-fenced-brokers"))
     return fail(Errc::kInvalid, "--include-fenced-brokers can only be used with list-endpoints");
-  return words[0] == "unregister";
+  return unregisters;
 }
 
 Result<> list_endpoints(Task& task, const ToolRun& run) {
@@ -72,27 +78,15 @@ Result<> list_endpoints(Task& task, const ToolRun& run) {
   return run.print(task, text);
 }
 
-Result<> act_on_cluster(Task& task, const ToolRun& run) {
-  const std::string& command = run.given.other_words().front();
-  if (command == "list-endpoints") return list_endpoints(task, run);
-  if (command == "cluster-id") {
-    const auto view = TRY(client::Admin(run.cluster).describe_cluster(task, run.deadline()));
-    return run.print(task, fmt::format("Cluster ID: {}\n", printable(view.id)));
-  }
-  const BrokerId broker(static_cast<int32_t>(run.given.number("id", -1)));
-  TRY(client::ClusterAdmin(run.cluster).unregister(task, broker, run.deadline()));
-  return run.print(task, fmt::format("Broker {} is no longer registered.\n", broker.value));
-}
-
 constexpr std::array kApiVersionsOptions{kBootstrapOption, kCommandConfigOption, kHelpOption,
                                          kVersionOption};
 
-/// Whether Kafka 4.3's brokers offer a request to clients. The others pass between controllers and
+/// Whether Kafka 4.4's brokers offer a request to clients. The others pass between controllers and
 /// brokers, or are withdrawn.
 bool is_offered_to_clients(int16_t key) {
   constexpr std::array<int16_t, 16> kOthers{4,  5,  6,  7,  52, 53, 54, 56,
                                             58, 59, 62, 63, 67, 70, 73, 82};
-  constexpr int16_t kLastKey = 92;
+  constexpr int16_t kLastKey = 94;
   return key <= kLastKey && std::ranges::count(kOthers, key) == 0;
 }
 
@@ -135,19 +129,40 @@ Result<> print_api_versions(Task& task, const ToolRun& run) {
   return {};
 }
 
+Result<> act_on_cluster(Task& task, const ToolRun& run) {
+  const std::string& command = run.given.other_words().front();
+  if (command == "list-endpoints") return list_endpoints(task, run);
+  if (command == "api-versions") return print_api_versions(task, run);
+  if (command == "cluster-id") {
+    const auto view = TRY(client::Admin(run.cluster).describe_cluster(task, run.deadline()));
+    return run.print(task, fmt::format("Cluster ID: {}\n", printable(view.id)));
+  }
+  const BrokerId broker(static_cast<int32_t>(run.given.number("id", -1)));
+  if (command == "unregister-controller") {
+    const auto answer = TRY(run.cluster.call_any(
+        task, protocol::UnregisterControllerRequest{broker, {}}, run.deadline()));
+    TRY(client::check_code(answer.error_code, answer.error_message.value_or("")));
+    return run.print(task, fmt::format("Controller {} is no longer registered.\n", broker.value));
+  }
+  TRY(client::ClusterAdmin(run.cluster).unregister(task, broker, run.deadline()));
+  return run.print(task, fmt::format("Broker {} is no longer registered.\n", broker.value));
+}
+
 }  // namespace
 
 const KafkaTool& kafka_cluster_tool() {
-  static const KafkaTool tool{
-      .name = "kafka-cluster",
-      .what = "The cluster tool. Its commands are cluster-id, list-endpoints and unregister.",
-      .options = kClusterOptions,
-      .check = &check_cluster_tool,
-      .run =
-          [](Task& task, const ToolRun& run) {
-            return reported_on_error(task, run, "", act_on_cluster(task, run));
-          },
-      .has_commands = true};
+  static const KafkaTool tool{.name = "kafka-cluster",
+                              .what =
+                                  "The cluster tool. Its commands are api-versions, cluster-id, "
+                                  "list-endpoints, unregister and unregister-controller.",
+                              .options = kClusterOptions,
+                              .check = &check_cluster_tool,
+                              .run =
+                                  [](Task& task, const ToolRun& run) {
+                                    return reported_on_error(task, run, "",
+                                                             act_on_cluster(task, run));
+                                  },
+                              .has_commands = true};
   return tool;
 }
 

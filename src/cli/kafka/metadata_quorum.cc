@@ -1,5 +1,5 @@
 // kafka-metadata-quorum describe --status, which health checks of containers call:
-// org.apache.kafka.tools.MetadataQuorumCommand of Kafka 4.3.
+// org.apache.kafka.tools.MetadataQuorumCommand of Kafka 4.4.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -30,6 +30,7 @@ constexpr auto kQuorumOptions = std::to_array<KafkaOption>({
     {"human-readable", KafkaOption::kNothing, kShowsReplication, Treatment::kRefused},
     {"replication", KafkaOption::kNothing, kShowsReplication, Treatment::kRefused},
     {"status", KafkaOption::kNothing, "With describe: print a summary of the quorum."},
+    {"unregister", KafkaOption::kNothing, kChoosesVoters, Treatment::kRefused},
 });
 
 Result<bool> check_quorum_tool(KafkaArguments& given) {

@@ -69,7 +69,7 @@ struct TxnOffsetCommitRequest {
     walk("group_id", self.group_id);
     walk("producer_id", self.producer_id);
     walk("producer_epoch", self.producer_epoch);
-    walk("generation_id", self.generation_id, since(3));
+    walk("generation_id_or_member_epoch", self.generation_id, since(3));
     walk("member_id", self.member_id, since(3));
     walk("group_instance_id", self.group_instance_id, since(3).null_since(3));
     walk("topics", self.topics);

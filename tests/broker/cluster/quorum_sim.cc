@@ -100,6 +100,9 @@ TEST(Quorum, ABrokerThatWillNotComeBackIsForgotten) {
               ErrorCode::kInvalidRequest);
     EXPECT_EQ(wire.ask(protocol::UnregisterBrokerRequest{BrokerId(9), {}}, 0).error_code,
               ErrorCode::kBrokerIdNotRegistered);
+    for (const int32_t id : {4, 9})
+      EXPECT_EQ(wire.ask(protocol::UnregisterControllerRequest{BrokerId(id), {}}, 0).error_code,
+                ErrorCode::kControllerIdNotRegistered);
     EXPECT_EQ(wire.ask(protocol::UnregisterBrokerRequest{BrokerId(4), {}}, 0).error_code,
               ErrorCode::kNone);
     protocol::DescribeClusterRequest all;

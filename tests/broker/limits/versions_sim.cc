@@ -137,16 +137,16 @@ TEST(Versions, TheNameOfASoftwareIsChecked) {
     EXPECT_EQ(wire.ask(good, 3).error_code, ErrorCode::kNone);
     // KIP-1242: a client that believes to be elsewhere starts over.
     good.node_id = 99;
-    EXPECT_EQ(wire.ask(good, 5).error_code, ErrorCode::kNone) << "of which cluster?";
+    EXPECT_EQ(wire.ask(good, 5).error_code, ErrorCode::kInvalidRequest) << "of which cluster?";
     good.node_id = 1;
     good.cluster_id = "somewhere";
     EXPECT_EQ(wire.ask(good, 5).error_code, ErrorCode::kRebootstrapRequired);
     good.cluster_id = w.cluster.node(0)->context().cluster().text();
     EXPECT_EQ(wire.ask(good, 5).error_code, ErrorCode::kNone);
-    for (const int32_t other : {99, -1}) {
-      good.node_id = other;
-      EXPECT_EQ(wire.ask(good, 5).error_code, ErrorCode::kRebootstrapRequired) << other;
-    }
+    good.node_id = 99;
+    EXPECT_EQ(wire.ask(good, 5).error_code, ErrorCode::kRebootstrapRequired);
+    good.node_id = -1;
+    EXPECT_EQ(wire.ask(good, 5).error_code, ErrorCode::kInvalidRequest) << "which node?";
   });
 }
 

@@ -371,6 +371,8 @@ std::string hostile_body(ApiKey key, int16_t version) {
       r.users->push_back({"u", {}});
       return body_of(r, version);
     }
+    case ApiKey::kUnregisterController:
+      return body_of(UnregisterControllerRequest{BrokerId(77)}, version);
     case ApiKey::kUnregisterBroker: {
       UnregisterBrokerRequest r;
       r.broker_id = BrokerId(77);

@@ -1,4 +1,4 @@
-// What becomes of each broker property of Kafka 4.3, and of those of earlier versions and container
+// What becomes of each broker property of Kafka 4.4, and of those of earlier versions and container
 // images that people still have. Pure.
 //
 // A property acts if a row of node_settings(), topic_config_keys() or broker_config_keys() says so.

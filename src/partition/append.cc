@@ -217,6 +217,8 @@ ValidateOptions Appender::validation_of(const IncomingBatch& batch) const {
   // A coordinator applies max.message.bytes to each record, and keeps a decision in one batch.
   const bool is_decision = batch.writer == Writer::kBroker && is_internal_topic(p_.topic_name);
   check.max_size_bytes = static_cast<size_t>(is_decision ? INT32_MAX : p_.config.max_message_bytes);
+  if (p_.config.max_record_bytes != kAnyRecordBytes && !is_decision)
+    check.max_record_bytes = p_.config.max_record_bytes;
   check.allow_zstd = batch.allow_zstd;
   check.require_sequence = batch.writer != Writer::kBroker;
   check.require_keys = p_.config.compacted;
@@ -361,7 +363,8 @@ bool Appender::has_to_unpack(const BatchView& batch) const {
     return true;
   }
   return p_.config.compacted || p_.config.timestamp_before_max_ms != INT64_MAX ||
-         p_.config.validates() || forced_codec(batch).has_value();
+         p_.config.max_record_bytes != kAnyRecordBytes || p_.config.validates() ||
+         forced_codec(batch).has_value();
 }
 
 Faulty<Appended> Partition::append(Slice batch, Acks acks, bool allow_zstd) {

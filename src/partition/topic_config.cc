@@ -90,6 +90,10 @@ constexpr std::array kKeys = {
     TopicConfigKey{"max.compaction.lag.ms", kLong, kLongMaxText,
                    "log.cleaner.max.compaction.lag.ms", true,
                    "Maximum time that a record stays uncompacted.", 1},
+    TopicConfigKey{kRecordBytesConfig, kInt, "2147483639", kRecordBytesConfig, true,
+                   "Maximum size of one record of a compressed batch, after decompression. It is "
+                   "checked when the record is produced.",
+                   1, kAnyRecordBytes},
     TopicConfigKey{"max.message.bytes", kInt, "1048588", "message.max.bytes", true,
                    "Maximum size of a record batch, after compression.", 0},
     TopicConfigKey{"message.timestamp.after.max.ms", kLong, "3600000",
@@ -429,6 +433,7 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   number("segment.bytes", out.segment_bytes);
   number("segment.ms", out.segment_ms);
   number("max.message.bytes", out.max_message_bytes);
+  number(kRecordBytesConfig, out.max_record_bytes);
   number("min.insync.replicas", out.min_insync_replicas);
   number("message.timestamp.before.max.ms", out.timestamp_before_max_ms);
   number("message.timestamp.after.max.ms", out.timestamp_after_max_ms);

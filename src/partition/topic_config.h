@@ -28,6 +28,9 @@ enum class ConfigType : uint8_t {  // Kafka's numbers (DescribeConfigs v3+).
 
 inline constexpr std::string_view kWriteCachingConfig = "write.caching";
 inline constexpr std::string_view kDeliverCachedConfig = "taffrail.deliver.cached";
+inline constexpr std::string_view kRecordBytesConfig = "max.decompressed.message.bytes";
+/// The default of kRecordBytesConfig, which is the size of Java's largest array.
+inline constexpr int32_t kAnyRecordBytes = 2'147'483'639;
 
 struct TopicConfigKey {
   std::string_view name;
@@ -97,6 +100,7 @@ struct TopicConfig {
   int64_t segment_bytes = 1'073'741'824;
   int64_t segment_ms = 604'800'000;
   int32_t max_message_bytes = 1'048'588;
+  int32_t max_record_bytes = kAnyRecordBytes;  ///< kRecordBytesConfig.
   int32_t min_insync_replicas = 1;
   TimestampType timestamp_type = TimestampType::kCreateTime;
   int64_t timestamp_before_max_ms = INT64_MAX;

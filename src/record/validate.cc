@@ -157,6 +157,11 @@ class SchemaIdFaults {
   bool has_unknown_id_ = false;
 };
 
+// As in Kafka, only max.message.bytes limits the records of a batch that is not compressed.
+bool limits_record_bytes(const BatchView& batch, const ValidateOptions& options) {
+  return options.max_record_bytes && batch.codec() != Codec::kNone;
+}
+
 // Gives the largest timestamp.
 [[gnu::noinline]] std::expected<int64_t, BatchRefusal> check_records(
     const BatchView& batch, const ValidateOptions& options,
@@ -174,6 +179,11 @@ class SchemaIdFaults {
     if (!record->has_value()) break;
     const RecordView& r = **record;
     newest = std::max(newest, r.timestamp);
+    if (limits_record_bytes(batch, options) && r.length > *options.max_record_bytes)
+      return refuse(BatchFault::kInvalidRecord,
+                    fmt::format("record {} of the batch has {} bytes after decompression, but "
+                                "max.decompressed.message.bytes is {}",
+                                index, r.length, *options.max_record_bytes));
     if (options.require_keys && !r.key)
       faults.add(BatchFault::kInvalidRecord, index,
                  "a compacted topic cannot accept a record without a key");
@@ -252,7 +262,7 @@ std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
   int64_t newest = batch.max_timestamp();
   std::optional<BatchRefusal> schema_refusal;
   if (options.require_keys || bounded_below || options.check_records || options.key_ids ||
-      options.value_ids) {
+      options.value_ids || limits_record_bytes(batch, options)) {
     const auto read = check_records(batch, options, schema_refusal);
     if (!read) return Refused(read.error());
     newest = *read;

@@ -54,7 +54,10 @@ struct SubjectCheck {
 struct ValidateOptions {
   size_t max_size_bytes = 1048588;  ///< `max.message.bytes`, of the batch as it arrived.
   bool allow_zstd = true;           ///< From Produce v7 on (KIP-110).
-  bool require_keys = false;        ///< The topic is compacted.
+  /// `max.decompressed.message.bytes`. If it is set, every record of a compressed batch is read,
+  /// and must not have more bytes after its length.
+  std::optional<int32_t> max_record_bytes = {};
+  bool require_keys = false;  ///< The topic is compacted.
   /// Timestamp type of the topic. With LogAppendTime the batch's own timestamps do not matter.
   TimestampType timestamp_type = TimestampType::kCreateTime;
   int64_t now_ms = 0;
@@ -90,12 +93,12 @@ struct ProducedBatch {
 /// Checks the records field of one partition of a Produce request: exactly one batch, fit to
 /// append.
 ///
-/// Decompresses only if a `scanner`, `require_keys`, a `before_max_ms`, schema ids or
-/// `check_records` ask for the records, or has_doubtful_time() does; otherwise the cost is one CRC,
-/// and of records that are not compressed their lengths and deltas (check_record_lengths). Only the
-/// start of a compressed payload is then checked (check_stream_start): what lies further in is
-/// between the producer and its consumers. The view points into `records`. Does not look at the
-/// producer's epoch or sequence beyond whether it has one: that takes state.
+/// Decompresses only if a `scanner`, `require_keys`, a `before_max_ms`, `max_record_bytes`, schema
+/// ids or `check_records` ask for the records, or has_doubtful_time() does; otherwise the cost is
+/// one CRC, and of records that are not compressed their lengths and deltas (check_record_lengths).
+/// Only the start of a compressed payload is then checked (check_stream_start): what lies further
+/// in is between the producer and its consumers. The view points into `records`. Does not look at
+/// the producer's epoch or sequence beyond whether it has one: that takes state.
 std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
                                                              const ValidateOptions& options);
 /// The same for a caller that has `parsed` = BatchView::of(records) already.

@@ -1,4 +1,4 @@
-// Goal: no broker property of Kafka is dropped in silence. Method: each one that Kafka 4.3 defines
+// Goal: no broker property of Kafka is dropped in silence. Method: each one that Kafka 4.4 defines
 // is given to a node alone, and must change the node, be named in a note, or be refused.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -31,7 +31,7 @@ std::vector<DefinedProperty> defined_properties() {
     DefinedProperty& one = all.emplace_back();
     std::istringstream(line) >> one.name >> one.type >> one.standard;
   }
-  EXPECT_EQ(all.size(), 360u);
+  EXPECT_EQ(all.size(), 379u);
   return all;
 }
 

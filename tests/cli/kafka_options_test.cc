@@ -1,5 +1,5 @@
 // Goal: nothing that Kafka's tools can be told is dropped in silence. Method: every option and
-// client property of Kafka 4.3 is looked up in our tables. golden/kafka_tools.txt lists them, and
+// client property of Kafka 4.4 is looked up in our tables. golden/kafka_tools.txt lists them, and
 // tests/conformance/command_lines holds that list to Kafka itself.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -16,6 +16,7 @@ constexpr std::string_view kConfigsWithoutLoss =
     // These only refuse requests, and the client learns of it.
     "confluent.key.schema.validation confluent.key.subject.name.strategy "
     "confluent.value.schema.validation confluent.value.subject.name.strategy max.message.bytes "
+    "max.decompressed.message.bytes "
     "message.timestamp.after.max.ms message.timestamp.before.max.ms taffrail.check.offsets "
     "max.connection.creation.rate max.connections max.connections.per.ip "
     "max.connections.per.ip.overrides taffrail.max.connections.per.user "

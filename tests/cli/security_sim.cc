@@ -277,6 +277,19 @@ TEST_F(Secured, WhatKafkaWouldDoAndWeCannotStopsTheStart) {
   }
 }
 
+TEST_F(Secured, KafkasWaiverOfAClaimCountsOnlyIfNoValueIsExpected) {
+  const std::string oauth =
+      "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=OAUTHBEARER\n"
+      "sasl.oauthbearer.jwks.endpoint.url=http://localhost/k\n"
+      "sasl.oauthbearer.expected.issuer=i\nsasl.oauthbearer.allow.unverified.issuer=true\n"
+      "sasl.oauthbearer.allow.unverified.audience=";
+  EXPECT_THAT(start_kafka(oauth + "false").error, HasSubstr("expected.audience"));
+  const auto node = start_kafka(oauth + "true");
+  ASSERT_EQ(node.error, "");
+  EXPECT_TRUE(node.config.security.oauth.any_audience);
+  EXPECT_FALSE(node.config.security.oauth.any_issuer);
+}
+
 TEST_F(Secured, AMistypedRestrictionStopsANewNode) {
   const std::string ssl = "listeners=SSL://:1\nssl.keystore.location=taffrail-secure/a/node.pem\n";
   EXPECT_THAT(start_kafka(ssl + "listener.name.SSL.ssl.client.auth=required").error,

@@ -40,6 +40,14 @@ TEST(MirrorConfigs, ADefaultIsSetIfThisClusterCouldHaveAnother) {
   EXPECT_EQ(configs_to_set({}, "t", source, &copy), ConfigMap());
 }
 
+TEST(MirrorConfigs, NoLimitOnRecordsIsSetOnlyToLiftOne) {
+  const ConfigMap source{{"max.decompressed.message.bytes", "2147483639"}};
+  EXPECT_EQ(configs_to_set({}, "t", source, nullptr), ConfigMap());
+  TopicRecord copy;
+  copy.configs = {{"max.decompressed.message.bytes", "1000"}};
+  EXPECT_EQ(configs_to_set({}, "t", source, &copy), source);
+}
+
 TEST(MirrorConfigs, OnlyATaffrailSourceUnsetsTaffrailsConfigs) {
   TopicRecord copy;
   copy.configs = {{"taffrail.share.retain", "true"}, {"taffrail.check.offsets", "true"}};

@@ -192,6 +192,20 @@ TEST(ValidateProduced, NamesEachRecordWithoutAKey) {
   EXPECT_EQ(refused.error().records[1].index, 3);
 }
 
+TEST(ValidateProduced, LimitsEachRecordOfACompressedBatch) {
+  const auto batch_with = [](Codec codec, size_t value_bytes) {
+    BatchBuilder builder({.codec = codec});
+    builder.add(kNow, "k", std::string(100, 'v'));
+    builder.add(kNow, "k", std::string(value_bytes, 'v'));
+    return builder.finish();
+  };
+  ValidateOptions options = at_now();
+  options.max_record_bytes = 108;  // These records have eight bytes beside their values.
+  EXPECT_TRUE(validate_produced(batch_with(Codec::kZstd, 100), options).has_value());
+  EXPECT_EQ(fault_of(batch_with(Codec::kZstd, 101), options), BatchFault::kInvalidRecord);
+  EXPECT_TRUE(validate_produced(batch_with(Codec::kNone, 101), options).has_value());
+}
+
 TEST(ValidateProduced, LooksIntoCompressedRecordsOnlyWhenAsked) {
   // A payload that begins like its codec's and is nothing, under a correct CRC.
   const Slice zstd = batch_of({.codec = Codec::kZstd});

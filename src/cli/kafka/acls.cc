@@ -1,4 +1,4 @@
-// kafka-acls: org.apache.kafka.tools.AclCommand of Kafka 4.3.
+// kafka-acls: org.apache.kafka.tools.AclCommand of Kafka 4.4.
 #include <fmt/core.h>
 
 #include <array>

@@ -1,4 +1,4 @@
-// The properties of Kafka 4.3's admin client, producer and consumer, which its tools take from
+// The properties of Kafka 4.4's admin client, producer and consumer, which its tools take from
 // files and options. Each acts on our client, is harmless, or is refused. Pure.
 #pragma once
 

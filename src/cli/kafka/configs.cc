@@ -1,4 +1,4 @@
-// kafka-configs: kafka.admin.ConfigCommand of Kafka 4.3.
+// kafka-configs: org.apache.kafka.tools.ConfigCommand of Kafka 4.4.
 #include <fmt/core.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// kafka-console-consumer: org.apache.kafka.tools.consumer.ConsoleConsumer of Kafka 4.3. Without a
+// kafka-console-consumer: org.apache.kafka.tools.consumer.ConsoleConsumer of Kafka 4.4. Without a
 // group it reads alone, where Kafka's joins a group with a random name.
 #include <fmt/core.h>
 

@@ -1,4 +1,4 @@
-// kafka-console-producer: org.apache.kafka.tools.ConsoleProducer of Kafka 4.3, whose lines are read
+// kafka-console-producer: org.apache.kafka.tools.ConsoleProducer of Kafka 4.4, whose lines are read
 // as its LineMessageReader reads them.
 #include <fmt/core.h>
 #include <re2/re2.h>

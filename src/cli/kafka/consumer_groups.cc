@@ -1,4 +1,4 @@
-// kafka-consumer-groups: org.apache.kafka.tools.consumer.group.ConsumerGroupCommand of Kafka 4.3.
+// kafka-consumer-groups: org.apache.kafka.tools.consumer.group.ConsumerGroupCommand of Kafka 4.4.
 // Its options, and listing and deleting.
 #include <fmt/core.h>
 

@@ -1,4 +1,4 @@
-// kafka-delegation-tokens: org.apache.kafka.tools.DelegationTokenCommand of Kafka 4.3.
+// kafka-delegation-tokens: org.apache.kafka.tools.DelegationTokenCommand of Kafka 4.4.
 #include <fmt/core.h>
 
 #include <array>

@@ -1,4 +1,4 @@
-// kafka-get-offsets: org.apache.kafka.tools.GetOffsetShell of Kafka 4.3.
+// kafka-get-offsets: org.apache.kafka.tools.GetOffsetShell of Kafka 4.4.
 #include <fmt/core.h>
 
 #include <algorithm>

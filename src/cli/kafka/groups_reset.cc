@@ -148,7 +148,7 @@ Result<GroupOffsets> plan_for_group(Task& task, const ToolRun& run, const std::s
   }
   if (!file) return offsets_at(task, run, TRY(places_for(task, run, name)));
   if (!file->contains(name)) {
-    TRY(print_group_error(task, run, fmt::format("No reset plan for group {} found", name)));
+    TRY(print_group_error(task, run, fmt::format("No reset plan for group {} found.", name)));
     return GroupOffsets();
   }
   std::map<client::TopicPartition, Place> places;

@@ -348,6 +348,13 @@ class SecurityTranslation {
     TRY(set_text("oauth.subject_claim", in_effect("sub.claim.name")));
     const std::string audience = in_effect("expected.audience");
     TRY(t_.set("oauth.audiences", kafka_list(t_.get(audience)), audience));
+    // As in Kafka, these count only if no value is expected.
+    for (const char* claim : {"issuer", "audience"}) {
+      const std::string waiver = in_effect(fmt::format("allow.unverified.{}", claim));
+      if (t_.get(in_effect(fmt::format("expected.{}", claim))).empty() &&
+          lower_case(t_.get(waiver)) != "false")
+        TRY(set_flag(fmt::format("oauth.any_{}", claim), waiver));
+    }
     TRY(set_time("oauth.keys_refresh_ms", in_effect("jwks.endpoint.refresh.ms")));
     TRY(set_time("oauth.clock_skew_ms", in_effect("clock.skew.seconds"), 1000));
     if (!oauth_values_.empty() && values != oauth_values_)

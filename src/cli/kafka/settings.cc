@@ -239,7 +239,7 @@ std::string find_missed_restriction(const KafkaTranslation& t, std::string_view 
       (kind != PropertyClass::kSecures && kind != PropertyClass::kUnknown))
     return {};
   if (!property.ends_with(meant))  // A mechanism may stand before the name.
-    return fmt::format("Kafka 4.3 has no such property. Did you mean {}?", meant);
+    return fmt::format("Kafka 4.4 has no such property. Did you mean {}?", meant);
   if (!listener || is_listener_of_cluster(t, *listener)) return {};
   // Further mechanisms admit nobody who lacks a password.
   if (meant == "sasl.enabled.mechanisms" && !t.get(meant).contains("OAUTHBEARER")) return {};
@@ -273,7 +273,7 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
     } else if (!missed.empty()) {
       t.object(property, missed);
     } else if (kind == PropertyClass::kUnknown) {
-      t.note(property, "Kafka 4.3 has no such property, and it has no effect" +
+      t.note(property, "Kafka 4.4 has no such property, and it has no effect" +
                            did_you_mean(property, broker_property_names()));
     } else if (kind == PropertyClass::kRefused) {
       if (const std::string_view why = why_refused(property, value.text); !why.empty())

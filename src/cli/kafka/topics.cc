@@ -1,4 +1,4 @@
-// kafka-topics: org.apache.kafka.tools.TopicCommand of Kafka 4.3.
+// kafka-topics: org.apache.kafka.tools.TopicCommand of Kafka 4.4.
 #include <fmt/core.h>
 
 #include <algorithm>

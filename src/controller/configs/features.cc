@@ -52,4 +52,14 @@ std::optional<std::string> why_queue_level_is_missing(const ClusterImage& image,
       name, kFormatVersion, kQueueFormatLevel, level);
 }
 
+std::optional<std::string> why_delivery_level_is_missing(const ClusterImage& image,
+                                                         std::string_view name) {
+  const int16_t level = feature_level(image, kFormatVersion);
+  if (level >= kDeliveryFormatLevel) return std::nullopt;
+  return fmt::format(
+      "{} needs {} {}, and the cluster is at {}. The level rises by itself once every broker runs "
+      "version 0.6 or later.",
+      name, kFormatVersion, kDeliveryFormatLevel, level);
+}
+
 }  // namespace taffrail

@@ -46,6 +46,9 @@ inline constexpr int16_t kFormatLevelMax = kDeliveryFormatLevel;
 /// it can.
 std::optional<std::string> why_queue_level_is_missing(const ClusterImage& image,
                                                       std::string_view name);
+/// The same for kDeliveryFormatLevel.
+std::optional<std::string> why_delivery_level_is_missing(const ClusterImage& image,
+                                                         std::string_view name);
 
 /// Share groups (KIP-932) with their dead letters, and streams groups (KIP-1071), from 1 on. Both
 /// read as 0 below kQueueFormatLevel.

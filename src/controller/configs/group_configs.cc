@@ -127,6 +127,9 @@ struct GroupConfigCheck {
                   fmt::format("{} needs {} {}, and the cluster is at {}. The level rises by itself "
                               "once every broker runs version 0.5 or later.",
                               key.name, kFormatVersion, kOperationsFormatLevel, level));
+    if (key.name == "streams.assignor.name" || key.name == "streams.rack.aware.assignment.tags")
+      if (auto why = why_delivery_level_is_missing(image, key.name))
+        return fail(Errc::kInvalid, *std::move(why));
     TRY(check_range(key, value));
     if (const auto why = why_text_is_wrong(key.name, without_blanks(value)))
       return fail(Errc::kInvalid, fmt::format("{}: {}", key.name, *why));

@@ -253,12 +253,16 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
     {"streams.assignment.interval.ms", kInt, "1000", "group.streams.assignment.interval.ms", true,
      "Minimum time between two assignments of this group.", 0, 15'000},
+    {"streams.assignor.name", kString, "sticky", "", false,
+     "The assignor of this group's tasks. There is only one.", INT64_MIN, kLongMax, "sticky"},
     {"streams.heartbeat.interval.ms", kInt, "5000", "group.streams.heartbeat.interval.ms", true,
      "Interval at which the members of this group send heartbeats.", 5'000, 15'000},
     {"streams.initial.rebalance.delay.ms", kInt, "3000", "group.streams.initial.rebalance.delay.ms",
      true, "How long a new group waits for more members before its first assignment.", 0},
     {"streams.num.standby.replicas", kInt, "0", "group.streams.num.standby.replicas", true,
      "Number of standby copies of each task that has a store.", 0, 2},
+    {"streams.rack.aware.assignment.tags", kList, "", "", false,
+     "The client tags by which a custom assignor would spread standby tasks."},
     {"streams.session.timeout.ms", kInt, "45000", "group.streams.session.timeout.ms", true,
      "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
     {"taffrail.share.acquire.mode", kString, "client", "", true,
@@ -347,12 +351,9 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
             "{} needs {} 3, and the cluster is at {}. The level rises by itself once every broker "
             "runs version 0.3 or later.",
             name, kFormatVersion, level);
-  if (const int16_t level = feature_level(image, kFormatVersion);
-      level < kDeliveryFormatLevel && after.contains(kDeliverCachedConfig))
-    return fmt::format(
-        "{} needs {} {}, and the cluster is at {}. The level rises by itself once every broker "
-        "runs version 0.6 or later.",
-        kDeliverCachedConfig, kFormatVersion, kDeliveryFormatLevel, level);
+  for (const std::string_view name : {kDeliverCachedConfig, kRecordBytesConfig})
+    if (after.contains(name))
+      if (auto why = why_delivery_level_is_missing(image, name)) return why;
   for (const auto& [name, value] : after)
     if (name.starts_with("taffrail.share."))
       if (auto why = why_queue_level_is_missing(image, name)) return why;

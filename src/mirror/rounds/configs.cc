@@ -19,6 +19,7 @@ constexpr std::string_view kCopiedConfigs[] = {"cleanup.policy",
                                                "delete.retention.ms",
                                                "errors.deadletterqueue.group.enable",
                                                "max.compaction.lag.ms",
+                                               kRecordBytesConfig,
                                                "max.message.bytes",
                                                "message.timestamp.after.max.ms",
                                                "message.timestamp.before.max.ms",
@@ -98,6 +99,9 @@ ConfigMap configs_to_set(const MirrorRecord& mirror, std::string_view name, Conf
         (!is_config_true(source, config) || !TopicConfig::from(source).compacted))
       continue;
     const auto set = present.find(config);
+    // A copy can lack this limit, because a cluster that is being upgraded would refuse it.
+    if (config == kRecordBytesConfig && set == present.end() && value == key.default_value)
+      continue;
     if (set != present.end() ? set->second != value : is_inherited || value != key.default_value)
       changes.emplace(config, value);
   }

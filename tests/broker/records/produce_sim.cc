@@ -358,6 +358,20 @@ TEST(Produce, StoresTheTopicsCodec) {
   });
 }
 
+TEST(Produce, RefusesARecordTooLargeAfterDecompression) {
+  BrokerWorld w(13);
+  w.create_topic("t", 1, 1, {{"max.decompressed.message.bytes", "1000"}});
+  w.run([&](Wire& wire) {
+    const auto code_of = [&](size_t bytes) {
+      const std::string value(bytes, 'a');
+      return wire.produce("t", batch_of({value, value}, {.codec = Codec::kLz4})).error_code;
+    };
+    EXPECT_EQ(code_of(900), ErrorCode::kNone);
+    EXPECT_EQ(code_of(1000), ErrorCode::kInvalidRecord);
+    EXPECT_EQ(code_of(20'000'000), ErrorCode::kInvalidRecord);
+  });
+}
+
 TEST(Produce, RefusesABatchTooLargeAfterRecompression) {
   BrokerWorld w(13);
   w.create_topic("plain", 1, 1,

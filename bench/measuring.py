@@ -124,7 +124,12 @@ class Kafka:
 
     def configure(self, setting: str) -> None:
         """Sets KEY=VALUE on all running brokers."""
-        words = ["kafka.admin.ConfigCommand", "--bootstrap-server", self.address, "--alter"]
+        words = [
+            "org.apache.kafka.tools.ConfigCommand",
+            "--bootstrap-server",
+            self.address,
+            "--alter",
+        ]
         words += ["--entity-type", "brokers", "--entity-default", "--add-config", setting]
         program([*install.tools(), *words])
 

@@ -136,6 +136,7 @@ def cluster_cases() -> Iterator[Case]:
     level = {"Feature": "group.version", "MaxVersionLevel": 1}
     yield fixed("UpdateFeatures", alter, FeatureUpdates=[level])
     yield fixed("UnregisterBroker", alter, BrokerId=9)
+    yield fixed("UnregisterController", alter, ControllerId=9)
     # Another cluster's id makes an allowed request fail before the broker dials the voter.
     voter = {"ClusterId": "another", "VoterId": 9, "VoterDirectoryId": uuid.UUID(int=9 << 64 | 9)}
     listeners = [{"Name": "CONTROLLER", "Host": "127.0.0.1", "Port": 0}]

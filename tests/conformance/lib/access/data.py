@@ -38,8 +38,8 @@ def each_kind(
     yield case(name=f"{name}mixed", names=(*existing, *ABSENT), is_main=False)
 
 
-def committed(c: Cell, ids: bool = True) -> list[Message]:
-    return c.topics(ids=ids, Partitions=[{"CommittedOffset": 1}])
+def committed(c: Cell) -> list[Message]:
+    return c.topics(ids=True, Partitions=[{"CommittedOffset": 1}])
 
 
 def commit(broker: Broker, group: str) -> None:
@@ -411,7 +411,7 @@ def transaction_change_cases() -> Iterator[Case]:
     yield from each_kind(
         "TxnOffsetCommit",
         f"{write}, Read Group, Read Topic",
-        lambda c: c.prepared | {"GroupId": c.own, "Topics": committed(c, ids=False)},
+        lambda c: c.prepared | {"GroupId": c.own, "Topics": committed(c)},
         prepare=with_group,
         effect=transaction,
     )

@@ -545,6 +545,8 @@ def cluster(p: Probe) -> None:
     update("the same feature twice", ("group.version", 1, 1), ("group.version", 1, 1))
     for name, broker in (("one that is not there", 9), ("one below nought", -1)):
         p.case(f"UnregisterBroker: {name}", p.broker("UnregisterBroker", None, BrokerId=broker))
+        answer = p.broker("UnregisterController", None, ControllerId=broker)
+        p.case(f"UnregisterController: {name}", answer)
 
     nowhere = [{"Name": "CONTROLLER", "Host": "127.0.0.1", "Port": 1}]
     some = uuid.UUID(int=3 << 64 | 3)

@@ -114,7 +114,16 @@ def first_heartbeats(p: Probe) -> None:
     )
     p.case("StreamsGroupHeartbeat: refused requests create no group", describe(p, group))
     p.case("StreamsGroupDescribe: a group without a name", describe(p, ""))
-    case("a static member", GroupId="streams-static", InstanceId="instance")
+    static = {"GroupId": "streams-static", "InstanceId": "instance", "MemberId": "first"}
+    away = {"MemberEpoch": -2, "Topology": None}
+    case("a static member", **static)
+    case("an instance that is taken", **static | {"MemberId": "second"})
+    case("leaves for another instance", **static | away | {"InstanceId": "other"})
+    case("leaves for a while", **static | away)
+    case("takes over an instance", **static | {"MemberId": "second"})
+    case("leaves an instance that was taken over", **static | away)
+    twice = [{"SubtopologyId": "0", "Partition": 0, "Offset": 1}] * 2
+    case("the offset of a task twice", GroupId="streams-offsets", TaskOffsets=twice)
     case("task offsets", GroupId="streams-offsets", TaskOffsets=[], TaskEndOffsets=[])
 
 

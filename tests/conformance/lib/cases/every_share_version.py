@@ -82,8 +82,10 @@ def about_streams_groups(p: Probe) -> None:
     joining = bad_streams.joining(group, bad_streams.subtopology(topic, StateChangelogTopics=logs))
     joining |= {"UserEndpoint": {"Host": "host", "Port": 80}, "RackId": "rack"}
     joining |= {"ClientTags": [{"Key": "zone", "Value": "a"}], "EndpointInformationEpoch": -1}
+    joining |= {"TaskOffsets": [{"SubtopologyId": "0", "Partition": 0, "Offset": 7}]}
     configure(p, group, bad_streams.NO_DELAY)
     described = {"GroupIds": [group], "IncludeAuthorizedOperations": True}
+    described |= {"IncludeTopologyDescription": True}
     leaving = {"GroupId": group, "MemberId": joining["MemberId"], "MemberEpoch": -1}
     own = (*EPOCHS, "EndpointInformationEpoch")
     for what, node in places(p, group):

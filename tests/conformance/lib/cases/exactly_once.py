@@ -73,7 +73,7 @@ class ExactlyOnce(Apps):
         words = ["ExactCount", self.cluster.bootstrap, name, self.place(name)]
         if protocol == "streams":
             words.append(self.properties(f"{name}.properties", "group.protocol=streams"))
-            # This protocol has no static members, and a killed member's session would last 45 s.
+            # Nothing replaces a killed member, and its session would last 45 s.
             remove_members(Probe(self.cluster.bootstrap), "Streams", name)
         return Running([*self.command, *words], self.place(f"{name}.log"))
 

@@ -153,6 +153,9 @@ UpdateFeatures 57 v0-2 flexible 0+ usual 2
 UnregisterBroker 64 v0 flexible 0+ usual 0
   > BrokerId:i4
   < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string
+UnregisterController 94 v0 flexible 0+ usual 0
+  > ControllerId:i4
+  < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string
 AddRaftVoter 80 v0-1 flexible 0+ usual 1
   > ClusterId:?string TimeoutMs:i4 VoterId:i4 VoterDirectoryId:uuid Listeners:[Name:string
     Host:string Port:u2] AckWhenCommitted:bool=true/1+
@@ -222,12 +225,13 @@ WriteTxnMarkers 27 v1-2 flexible 1+ usual 1
   > Markers:[ProducerId:i8 ProducerEpoch:i2 TransactionResult:bool Topics:[Name:string
     PartitionIndexes:[i4]] CoordinatorEpoch:i4 TransactionVersion:i1/2+]
   < Markers:[ProducerId:i8 Topics:[Name:string Partitions:[PartitionIndex:i4 ErrorCode:i2]]]
-TxnOffsetCommit 28 v0-5 flexible 3+ usual 5
+TxnOffsetCommit 28 v0-6 flexible 3+ usual 5
   > TransactionalId:string GroupId:string ProducerId:i8 ProducerEpoch:i2 GenerationId:i4=-1/3+
-    MemberId:string/3+ GroupInstanceId:?string=null/3+ Topics:[Name:string
+    MemberId:string/3+ GroupInstanceId:?string=null/3+ Topics:[Name:string/0-5 TopicId:uuid/6+
     Partitions:[PartitionIndex:i4 CommittedOffset:i8 CommittedLeaderEpoch:i4=-1/2+
     CommittedMetadata:?string]]
-  < ThrottleTimeMs:i4 Topics:[Name:string Partitions:[PartitionIndex:i4 ErrorCode:i2]]
+  < ThrottleTimeMs:i4 Topics:[Name:string/0-5 TopicId:uuid/6+ Partitions:[PartitionIndex:i4
+    ErrorCode:i2]]
 DescribeTransactions 65 v0 flexible 0+ usual 0
   > TransactionalIds:[string]
   < ThrottleTimeMs:i4 TransactionStates:[ErrorCode:i2 TransactionalId:string TransactionState:string
@@ -362,7 +366,7 @@ DeleteShareGroupOffsets 92 v0 flexible 0+ usual 0
   > GroupId:string Topics:[TopicName:string]
   < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null Responses:[TopicName:string
     TopicId:uuid ErrorCode:i2 ErrorMessage:?string=null]
-StreamsGroupHeartbeat 88 v0 flexible 0+ usual 0
+StreamsGroupHeartbeat 88 v0-1 flexible 0+ usual 1
   > GroupId:string MemberId:string MemberEpoch:i4 EndpointInformationEpoch:i4
     InstanceId:?string=null RackId:?string=null RebalanceTimeoutMs:i4=-1 Topology:?{Epoch:i4
     Subtopologies:[SubtopologyId:string SourceTopics:[string] SourceTopicRegex:[string]
@@ -376,14 +380,15 @@ StreamsGroupHeartbeat 88 v0 flexible 0+ usual 0
     Value:string]=null TaskOffsets:?[SubtopologyId:string Partition:i4 Offset:i8]=null
     TaskEndOffsets:?[SubtopologyId:string Partition:i4 Offset:i8]=null ShutdownApplication:bool
   < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null MemberId:string MemberEpoch:i4
-    HeartbeatIntervalMs:i4 AcceptableRecoveryLag:i4 TaskOffsetIntervalMs:i4 Status:?[StatusCode:i1
+    HeartbeatIntervalMs:i4 AcceptableRecoveryLagLegacy:i4/0-0 TaskOffsetIntervalMs:i4
+    AcceptableRecoveryLag:i8=-1/1+ Status:?[StatusCode:i1
     StatusDetail:string] ActiveTasks:?[SubtopologyId:string Partitions:[i4]]=null
     StandbyTasks:?[SubtopologyId:string Partitions:[i4]]=null WarmupTasks:?[SubtopologyId:string
-    Partitions:[i4]]=null EndpointInformationEpoch:i4
+    Partitions:[i4]]=null TopologyDescriptionRequired:bool/1+ EndpointInformationEpoch:i4
     PartitionsByUserEndpoint:?[UserEndpoint:{Host:string Port:u2} ActivePartitions:[Topic:string
     Partitions:[i4]] StandbyPartitions:[Topic:string Partitions:[i4]]]=null
-StreamsGroupDescribe 89 v0 flexible 0+ usual 0
-  > GroupIds:[string] IncludeAuthorizedOperations:bool
+StreamsGroupDescribe 89 v0-1 flexible 0+ usual 1
+  > GroupIds:[string] IncludeAuthorizedOperations:bool IncludeTopologyDescription:bool/1+
   < ThrottleTimeMs:i4 Groups:[ErrorCode:i2 ErrorMessage:?string=null GroupId:string
     GroupState:string GroupEpoch:i4 AssignmentEpoch:i4 Topology:?{Epoch:i4
     Subtopologies:?[SubtopologyId:string SourceTopics:[string] RepartitionSinkTopics:[string]
@@ -397,7 +402,9 @@ StreamsGroupDescribe 89 v0 flexible 0+ usual 0
     StandbyTasks:[SubtopologyId:string Partitions:[i4]] WarmupTasks:[SubtopologyId:string
     Partitions:[i4]]} TargetAssignment:{ActiveTasks:[SubtopologyId:string Partitions:[i4]]
     StandbyTasks:[SubtopologyId:string Partitions:[i4]] WarmupTasks:[SubtopologyId:string
-    Partitions:[i4]]} IsClassic:bool] AuthorizedOperations:i4=-2147483648]
+    Partitions:[i4]]} IsClassic:bool] AuthorizedOperations:i4=-2147483648
+    TopologyDescription:?{NeverSentWithoutAPlugin:i1}/1+ TopologyDescriptionStatus:i1/1+
+    AssignorName:?string=null/1+]
 """
 
 ERRORS = """

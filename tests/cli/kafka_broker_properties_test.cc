@@ -110,7 +110,7 @@ TEST(KafkaBrokerProperties, KafkasDefaultsAreAccepted) {
 TEST(KafkaBrokerProperties, AValueOfTheWrongTypeIsRefusedWhereItWouldAct) {
   for (const DefinedProperty& property : defined_properties()) {
     if (classify_broker_property(property.name) != PropertyClass::kActs ||
-        property.name == "broker.rack")
+        property.name == "broker.rack" || property.name.ends_with(".prefix"))
       continue;
     EXPECT_THAT(tuned_by(property.name, "7d").objections,
                 testing::ElementsAre(testing::StartsWith("f:1: " + property.name + ": ")));

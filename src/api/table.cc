@@ -71,6 +71,8 @@ Result<AnyAnswer> run(Task& task, const Request& request, const Slice& body,
 constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 // The controller decides all entries in one turn, and each costs more than a topic does.
 constexpr Lists kCostlyChanges{40'000, kLongChanges.item_bytes};
+// The description of a streams group is a large struct, even if it holds only an error.
+constexpr Lists kStreamsDescriptions{kLongLists.items_max, 1024};
 
 // Message, guard (api/guard.h), handler, where it runs, and what is special about it. ApiVersions
 // lists them in this order. Produce and Fetch name their guards in their own files.
@@ -157,7 +159,7 @@ constexpr ServedApi kServed[] = {
     API(StreamsGroupHeartbeat, reads_group, streams_group_heartbeat, on_group,
         .lists = kLongChanges),
     API(StreamsGroupDescribe, describes_groups, streams_group_describe, on_groups,
-        .lists = kLongLists, .answer = kLarge),
+        .lists = kStreamsDescriptions, .answer = kLarge),
     API(UnregisterController, alters_cluster, unregister_controller, here),
     API(DescribeAcls, describes_cluster, describe_acls, here, .answer = kLarge),
     API(DescribeUserScramCredentials, describes_cluster, describe_user_scram_credentials, here,

@@ -111,7 +111,7 @@ constexpr Excuse kRequestsWithoutModel[] = {
     {"CreateDelegationToken RenewDelegationToken ExpireDelegationToken SaslHandshake "
      "SaslAuthenticate",
      "The access clients judge the rights that they need, and the logins that they allow."},
-    {"WriteTxnMarkers AlterReplicaLogDirs", "Only their rights are judged."},
+    {"WriteTxnMarkers AlterReplicaLogDirs UnregisterController", "Only their rights are judged."},
     {"Metadata FindCoordinator", "They may create a topic, of which only the rights are judged."},
     {"ApiVersions ConsumerGroupDescribe DescribeAcls DescribeClientQuotas DescribeCluster "
      "DescribeConfigs DescribeDelegationToken DescribeGroups DescribeLogDirs DescribeQuorum "
@@ -288,6 +288,7 @@ constexpr Excuse kUndrawnConfigs[] = {
      "An administrator sets these in runs with topic.write_caching."},
     {"leader.replication.throttled.replicas follower.replication.throttled.replicas",
      "The fault `throttle` acts on the balancer's moves. tests/broker covers the lists."},
+    {"max.decompressed.message.bytes", "It only refuses batches. tests/broker covers it."},
     {"file.delete.delay.ms", "The cluster's retention of the trash varies instead."},
     {"segment.bytes", "No run reaches its least value; storage.segment_bytes has its effect."},
     {"taffrail.check.offsets confluent.key.schema.validation confluent.value.schema.validation "

@@ -61,10 +61,13 @@ TEST_F(BeforeQueues, NewGroupConfigsWaitForTheirLevel) {
   for (const TopicConfigKey& key : group_config_keys())
     if (const std::string refusal = set(key.name, std::string(key.default_value));
         !refusal.empty()) {
-      EXPECT_THAT(refusal, HasSubstr("needs taffrail.version 5"));
+      EXPECT_THAT(refusal,
+                  HasSubstr(key.name.starts_with("streams.") ? "needs taffrail.version 6"
+                                                             : "needs taffrail.version 5"));
       newer.push_back(key.name);
     }
   EXPECT_THAT(newer, testing::ElementsAre(
+                         "streams.assignor.name", "streams.rack.aware.assignment.tags",
                          "taffrail.share.acquire.mode", "taffrail.share.copy.topics",
                          "taffrail.share.delivery.count.limit", "taffrail.share.free.closes",
                          "taffrail.share.record.lock.duration.ms"));

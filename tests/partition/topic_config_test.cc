@@ -73,12 +73,13 @@ TEST(TopicConfigTable, HoldsEveryKeyOfKafka) {
                            "remote.log.delete.on.disable",
                            "remote.copy.lag.ms",
                            "remote.copy.lag.bytes",
+                           "max.decompressed.message.bytes",
                            "leader.replication.throttled.replicas",
                            "follower.replication.throttled.replicas",
                            "errors.deadletterqueue.group.enable"})
     EXPECT_NE(find_topic_config_key(name), nullptr) << name;
   // The others are Confluent's four keys of validation, six of taffrail.* and write.caching.
-  EXPECT_EQ(topic_config_keys().size(), 36u + 11u);
+  EXPECT_EQ(topic_config_keys().size(), 37u + 11u);
 }
 
 TEST(TopicConfigTable, RetiredKeysAreKnownAndNotInTheTable) {

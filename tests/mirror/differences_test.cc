@@ -140,7 +140,7 @@ TEST_F(Differences, EqualRulesThatActDifferentlyWarn) {
   EXPECT_THAT(first_text(),
               HasSubstr("may lose each topic and group that no rule covers, such as t"));
   source.access.rules[0].host = here.access.rules[0].host = "127.0.0.0/8";
-  EXPECT_THAT(first_text(), HasSubstr("match nobody"));
+  EXPECT_THAT(first_text(), HasSubstr("matches nobody"));
   mirror.source.is_taffrail = true;
   EXPECT_EQ(verdict(), "warns rights:effect;");
 }

@@ -44,10 +44,17 @@ Result<> Mirroring::mend(Site site, const std::string& mirror, bool ends_stops) 
       TRY(admin::add_mirror(c_.task, c_.at(site), faster, c_.in(timeout())));
     // No gap may be accepted after a loss at the source.
     if ((stop == kMissedTombstones || stop == kMissedRecords) && partition.open.empty() &&
-        history_.log({topic.mirror.source_id, partition.key.partition}).number == 0)
+        history_.log({topic.mirror.source_id, partition.key.partition}).number == 0) {
       TRY(admin::resume_mirror(c_.task, c_.at(site), {mirror, topic.name}, true, soon()));
-    else
-      TRY(remove(topic));
+      continue;
+    }
+    // Over a slow link, even two fetches take longer. The manual says to keep tombstones longer.
+    if (stop == kMissedTombstones && partition.state.round_end == kNoOffset &&
+        history_.topics[topic.mirror.source_id].is_writable()) {
+      TRY(alter(other(site), topic.name, {{"delete.retention.ms", "86400000"}}));
+      ++history_.reached["tombstones kept for a first copy"];
+    }
+    TRY(remove(topic));
   }
   for (const auto& [id, topic] : history_.topics)
     if (topic.site != site && topic.mirror.role == MirrorRole::kSealed && topic.exists &&

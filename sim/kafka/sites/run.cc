@@ -53,7 +53,9 @@ class Operators {
   Result<> take(Client& c, const Fault& step) {
     const Row& row = row_of(step);
     while ((claimed_ & row.claims) != 0) TRY(c.sleep(10_ms));
-    if (!can_act(step, sites_.scenario) || (row.needs_follower() && desk_.link != Link::kFollows) ||
+    // Between the loss of the primary and the promotion, there is no site to work on.
+    if (!can_act(step, sites_.scenario) || sites_.gone == desk_.primary ||
+        (row.needs_follower() && desk_.link != Link::kFollows) ||
         (sites_.gone && (step.kind == KafkaFault::kMirror || row.claims == kEverything))) {
       c.runtime.log().debug("workload", "an operator skips {}", step.text());
       return {};

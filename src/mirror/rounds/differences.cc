@@ -427,8 +427,9 @@ class SiteComparison {
         wider.push_back(rule);
     if (!wider.empty())
       add(kWarns, "rights:effect",
-          "These rules name a range of addresses or a group. They act here, but match nobody in "
-          "Apache Kafka 4.3: {}.",
+          "These rules act here, but in Apache Kafka a group matches nobody, and before version "
+          "4.4 "
+          "so does a range of addresses: {}.",
           text_of_rules(wider));
     if (!here_.enforces_rules || source_.may_allow_without_rules == here_.may_allow_without_rules)
       return;

@@ -282,7 +282,10 @@ bool resembles_truth(std::string_view text) {
 }
 
 Datum by_value(Engine& engine, const Datum& datum) {
-  if (datum.type != Datum::kText) return datum;
+  if (datum.type != Datum::kText || datum.bytes.empty()) return datum;
+  if (const char first = lower_case(datum.bytes[0]);
+      is_letter(first) && first != 't' && first != 'f' && first != 'i')
+    return datum;
   const std::string_view text = trimmed(datum.bytes);
   if (const std::optional<bool> truth = truth_in_text(text)) return Datum::of(*truth ? 1 : 0);
   if (text == "Infinity") return number_datum(engine, "9e999");
@@ -322,8 +325,10 @@ void define_comparing_functions(Engine& engine) {
   engine.define("^key", 1, give_as_key);
   engine.define("^matched", 2, give_matched);
   engine.define("^watched", 2, [](Engine& e, sqlite3_context* c, Given given) {
-    sqlite3_result_value(c, given[0]);
-    note_sighting(e, datum_of(given[0]), given[1]);
+    // Unlike sqlite3_result_value(), give() uses the memory of the last result again.
+    const Datum datum = datum_of(given[0]);
+    datum.is_number() ? sqlite3_result_value(c, given[0]) : give(c, datum);
+    note_sighting(e, datum, given[1]);
   });
   sqlite3_create_collation(engine.db(), kValueCollation, SQLITE_UTF8, nullptr, collate_values);
 }

@@ -18,6 +18,8 @@ namespace {
 
 /// A function takes at most 127 arguments.
 constexpr size_t kListedItemsMax = 100;
+/// The operand of a CASE may be written again for each of its cases.
+constexpr size_t kRepeatedTokensMax = 16;
 
 // Such as 2026-6-1 and 2026/06/01.
 bool resembles_date(std::string_view text) {
@@ -235,7 +237,7 @@ class ComparisonChecker {
     const Node &key = a.type == Type::kKey ? a : b, &other = &key == &a ? b : a;
     if (key.type != Type::kKey) {
       watch_sides(node.parts, 0);
-    } else if (is_numeric(other.type) && is_indexed(other, key)) {
+    } else if (is_numeric(other.type)) {
       sql_.pass_to("^bound", key, ",0");
     } else if (!is_textual(other.type) && other.type != Type::kKey && other.type != Type::kValue) {
       // No index on the other side would serve a comparison with a key.
@@ -286,19 +288,28 @@ class ComparisonChecker {
     std::vector<Node*> sides = {node.parts[0]};
     for (const Node* part : node.parts)
       if (part->kind == Node::kWhen) sides.push_back(part->parts[0]);
-    // A function would also compute the cases after the one that matches.
-    if (std::ranges::any_of(std::span(sides).subspan(1), [](const Node* side) {
-          return side->levels > 1 && side->bare().kind != Node::kField &&
-                 side->bare().kind != Node::kSign;
-        }))
+    // One call for all would also compute the cases after the one that matches.
+    const bool is_lazy = std::ranges::any_of(std::span(sides).subspan(2), [](const Node* side) {
+      return side->levels > 1 && side->bare().kind != Node::kField &&
+             side->bare().kind != Node::kSign;
+    });
+    if (is_lazy &&
+        (sides.size() > kListedItemsMax || sides[0]->tokens.size() > kRepeatedTokensMax ||
+         !is_repeatable(tree_, *sides[0])))
       return watch_sides(sides, 0);
     if (!needs_function(sides)) return;
-    Rewriting::Pieces pieces = {has_time(sides) ? R"(case "^among_times"()" : R"(case "^among"()"};
-    for (const Node* side : sides) pieces.insert(pieces.end(), {side, ","});
-    pieces.back() = ")";
-    for (size_t i = 1; i < node.parts.size(); ++i)
-      pieces.insert(pieces.end(), {i < sides.size() ? fmt::format(" when {} then ", i) : " else ",
-                                   node.parts[i]->parts.back()});
+    const std::string call = has_time(sides) ? R"("^among_times"()" : R"("^among"()";
+    Rewriting::Pieces pieces = {"case "};
+    for (size_t i = 0; !is_lazy && i < sides.size(); ++i)
+      pieces.insert(pieces.end(), {i == 0 ? call : ",", sides[i]});
+    if (!is_lazy) pieces.emplace_back(")");
+    for (size_t i = 1; i < node.parts.size(); ++i) {
+      if (i < sides.size() && is_lazy)
+        pieces.insert(pieces.end(), {" when " + call, sides[0], ",", sides[i], ") then "});
+      else
+        pieces.emplace_back(i < sides.size() ? fmt::format(" when {} then ", i) : " else ");
+      pieces.emplace_back(node.parts[i]->parts.back());
+    }
     pieces.emplace_back(" end");
     sql_.replace(node, std::move(pieces));
   }

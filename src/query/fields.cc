@@ -57,7 +57,7 @@ class JoinHinter {
     for (const size_t side : {0U, 1U}) {
       const Node& other = node.parts[1 - side]->bare();
       const std::optional<Scanned> own = scanned(node.parts[side]->bare());
-      if (!own || !is_repeatable(other) || !reads_beyond(other, own->table)) continue;
+      if (!own || !is_repeatable(sql_.tree(), other) || !reads_beyond(other, own->table)) continue;
       const std::optional<Scanned> column = scanned(other);
       hints.insert(hints.end(), {fmt::format(" and \"{}\"({},", kJoinHintFunction, own->name),
                                  column ? Rewriting::Piece(column->name) : &other, ")"});
@@ -75,11 +75,6 @@ class JoinHinter {
         !is_topic_column(node, node.attribute->topic_column))
       return std::nullopt;
     return Scanned{node.table, sql_.qualifier_of(node) + quoted_name(node.attribute->name)};
-  }
-
-  bool is_repeatable(const Node& node) const {
-    return node.kind != Node::kQuery && !sql_.tree().is_call(node, {"random", "randomblob"}) &&
-           std::ranges::all_of(node.parts, [this](const Node* n) { return is_repeatable(*n); });
   }
 
   Rewriting& sql_;

@@ -69,7 +69,10 @@ void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments give
 void fit_decimal(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const Datum both[] = {cast_operand(engine, given[0]), datum_of(given[1])};
   const Datum number = both[0].type == Datum::kReal ? engine.stock("round(?, ?)", both) : both[0];
-  if (std::abs(real_in(number)) >= std::pow(10, sqlite3_value_double(given[2]) - real_in(both[1])))
+  const Real digits = sqlite3_value_double(given[2]) - real_in(both[1]);
+  // A real would round a long integer up.
+  const auto length = static_cast<Real>(fmt::formatted_size("{:+}", number.integer) - 1);
+  if (number.integer != 0 ? length > digits : std::abs(number.real) >= std::pow(10, digits))
     engine.reject("a number has more digits than the decimal that it is cast to", number);
   give(context, number);
 }

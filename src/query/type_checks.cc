@@ -65,16 +65,26 @@ class TypeChecker {
                                [&](const Node* part) { return contains(*part, kinds); });
   }
 
+  size_t printed_nodes(const Node& node) const {
+    size_t count = 1;
+    for (const Node* part : node.parts)
+      count +=
+          printed_nodes(*part) * (part == node.parts.back() && guarded_.contains(&node) ? 2 : 1);
+    return count;
+  }
+
   // Unless it only tests the result, SQLite computes the second operand also if the first has
   // decided. It could then report a division by zero that the first is there to prevent.
   void guard_operand(const Node& node) {
-    constexpr int kGuardedLevelsMax = 10;
+    constexpr int kGuardedLevelsMax = 20;
+    constexpr size_t kCopiedNodesMax = 1000;
     const Node *first = node.parts[0], *second = node.parts[1];
     if (tested_.contains(&node) || node.levels > kGuardedLevelsMax ||
-        contains(*second, {Node::kLogic, Node::kQuery}) ||
         !contains(*second,
-                  {Node::kArithmetic, Node::kCast, Node::kOrdering, Node::kBetween, Node::kCall}))
+                  {Node::kArithmetic, Node::kCast, Node::kOrdering, Node::kBetween, Node::kCall}) ||
+        printed_nodes(*second) > kCopiedNodesMax)
       return;
+    guarded_.insert(&node);
     const bool is_and = tree_.word_of(node).is("and");
     sql_.replace(node, {"case not(", first,
                         is_and ? ") when 1 then 0 when 0 then not not("
@@ -261,6 +271,7 @@ class TypeChecker {
   const Tree& tree_;
   bool has_julian_days_ = false;
   std::set<const Node*> tested_;     ///< The logic of which only the truth is tested.
+  std::set<const Node*> guarded_;    ///< The logic whose second operand is printed twice.
   std::set<const Node*> truncated_;  ///< The expressions whose fractions nobody needs.
 };
 

@@ -500,6 +500,11 @@ bool is_topic_column(const Node& node, int column) {
          node.attribute->topic_column == column && node.table != nullptr && node.table->is_topic;
 }
 
+bool is_repeatable(const Tree& tree, const Node& node) {
+  return node.kind != Node::kQuery && !tree.is_call(node, {"random", "randomblob"}) &&
+         std::ranges::all_of(node.parts, [&](const Node* n) { return is_repeatable(tree, *n); });
+}
+
 bool reads_beyond(const Node& node, const Node* table) {
   if (node.kind == Node::kColumn) return node.attribute != nullptr && node.table != table;
   return std::ranges::any_of(node.parts, [&](const Node* n) { return reads_beyond(*n, table); });

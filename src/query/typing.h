@@ -28,6 +28,8 @@ CastTarget target_of(const Tree& tree, const Node& cast);
 bool is_same_expression(const Tree& tree, const Node& a, const Node& b);
 /// Whether it is that Column of a topic, read from the topic itself.
 bool is_topic_column(const Node& node, int column);
+/// Whether computing it again is cheap, and gives the same.
+bool is_repeatable(const Tree& tree, const Node& node);
 /// Whether it names a column of another table than `table`.
 bool reads_beyond(const Node& node, const Node* table);
 /// Whether it is TRUE or FALSE, after which IS tests a condition.

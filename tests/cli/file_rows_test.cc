@@ -50,8 +50,10 @@ TEST(FileRows, AColumnHasOneType) {
   const std::string table =
       "zip,id,code,ok,note\n01234,12345678901234567890,12E3,TRUE,\"a\"\"\r\nb\"\n80331,,1,false,"
       "7\n";
+  EXPECT_THAT(rows_in("a,b\n1,2\n3,\"1,280\"\n"),
+              testing::EndsWith("b is text, because it has no plain number in line 3"));
   EXPECT_EQ(
-      rows_in(table, {"zip"}),
+      rows_in(table, {"zip", {"code", "note"}}),
       R"(01234 {"zip":"01234","id":12345678901234567890,"code":"12E3","ok":true,"note":"a\"\nb"})"
       "\n"
       R"(80331 {"zip":"80331","id":null,"code":"1","ok":false,"note":"7"})"

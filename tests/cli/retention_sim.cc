@@ -56,7 +56,8 @@ TEST(DifferingSettings, AnAddedBrokerDeletesNothingThatOthersKeep) {
   EXPECT_THAT(t.type({"kafka-cluster", "unregister", "--id", "1"}).error, refusal);
   t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});
   t.ok({"cluster", "decommission", "1"});
-  EXPECT_EQ(t.type({"cluster", "config", "--broker", "4", "-C", "log.retention.ms=1"}).error, "");
+  EXPECT_EQ(t.type({"cluster", "config", "--broker", "4", "-C", "log.retention.ms=1000"}).error,
+            "");
   EXPECT_EQ(records_after_a_while(t, "t"), "a\nb\n");
   EXPECT_THAT(t.type({"cluster", "config", "--default", "log.retention.ms"}).error,
               HasSubstr("deletes up to 2 records of topic t\n"));

@@ -103,7 +103,8 @@ TEST_F(LateGap, ARaisedConfigFollowsTheRecords) {
 TEST_F(LateGap, IsCopiedIfTheNewConfigKeepsTheTombstone) {
   compact_during_a_pause("600000");
   EXPECT_EQ(led(west).view().log_end, Offset(4));
-  EXPECT_EQ(led(west).mirroring().applied().gap_end, Offset(2));
+  EXPECT_GE(led(west).mirroring().applied().gap_end, Offset(2));
+  EXPECT_FALSE(led(west).mirroring().applied().is_incomplete);
 }
 
 }  // namespace

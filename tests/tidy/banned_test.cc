@@ -94,7 +94,7 @@ constexpr Exception kExceptions[] = {
     {"src/client/errors.cc", "search in a message", "the words of brokers enter here"},
     {"net/peer_wire.cc", "search in a message", "the words of peers enter here"},
     {"src/cli/security/missing_secret.cc", "search in a message", "the same"},
-    {"src/query/rewrite.cc", "search in a message", "the words of SQLite are explained here"},
+    {"src/query/mistakes.cc", "search in a message", "the words of SQLite are explained here"},
     {"src/schema/protobuf/load.cc", "search in a message", "it drops libprotobuf's final stop"},
     {"src/cli/schema/registry_client.cc", "search in a message",
      "it drops a registry's final stop"},

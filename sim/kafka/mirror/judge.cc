@@ -253,7 +253,8 @@ bool MirrorJudge::may_wait(const PartitionKey& key) {
   const Branch& log = history_.log(key);
   const Branch& source = history_.log(source_of(key));
   if (source.number <= log.source_branch) return false;
-  const bool lacks_epoch = history_.topics[key.topic].was_compacted && !source.entries.empty() &&
+  // A shorter log without the copy's epoch looks the same as that of a leader which is out of date.
+  const bool lacks_epoch = !source.entries.empty() &&
                            source.entries.rbegin()->second.meta.term.value < log.state.source_epoch;
   return (lacks_epoch || log.start == log.end) && source.end < log.end &&
          history_.excuse("records that cannot be compared");

@@ -52,7 +52,6 @@ Result<> Mirroring::mend(Site site, const std::string& mirror, bool ends_stops) 
     if (stop == kMissedTombstones && partition.state.round_end == kNoOffset &&
         history_.topics[topic.mirror.source_id].is_writable()) {
       TRY(alter(other(site), topic.name, {{"delete.retention.ms", "86400000"}}));
-      ++history_.reached["tombstones kept for a first copy"];
     }
     TRY(remove(topic));
   }
@@ -88,7 +87,7 @@ Result<> Mirroring::move_to(Site site, Link link) {
 
 // The operator accepts only what its own steps explain. Any other refusal leaves it stuck.
 void Mirroring::accept_known_differences(Site site, admin::PromotionOptions& options) {
-  const auto differences = admin::compare_mirror(c_.task, c_.at(site), options.which, soon());
+  const auto differences = admin::compare_mirror(c_.task, c_.at(site), options.which, c_.in(30_s));
   const Topic* orders = history_.find(site, kOrders);
   const bool has_moved = orders != nullptr && orders->moved_in == orders->mirror.since;
   for (const MirrorDifference& one : differences.value_or(std::vector<MirrorDifference>()))

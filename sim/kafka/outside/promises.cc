@@ -84,14 +84,19 @@ std::vector<Damage> Comparison::damage() const {
 
 std::weak_ordering Comparison::totals() const {
   const auto sum = [](const IdCounts& ids) {
-    double total = 0;
+    constexpr uint64_t kNumberMax = 1'000'000'000'000;  // Longer ones are ids or times.
+    uint64_t total = 0;
     for (const auto& [id, count] : ids)
-      for (std::string_view rest = id; !rest.empty(); rest.remove_prefix(rest.empty() ? 0 : 1))
-        if (is_digit(rest[0]))
-          total += take_number<double>(rest).value_or(0) * static_cast<double>(count);
+      for (std::string_view rest = id; !rest.empty();) {
+        // A fraction is left out.
+        const bool is_fraction = take_one_of(rest, ".");
+        const uint64_t number = take_number<uint64_t>(rest).value_or(kNumberMax);
+        if (!is_fraction && number < kNumberMax) total += number * count;
+        if (number == kNumberMax && !is_fraction && !rest.empty()) rest.remove_prefix(1);
+      }
     return total;
   };
-  const double wanted = sum(missing), wrong = sum(unexpected) + sum(repeated);
+  const uint64_t wanted = sum(missing), wrong = sum(unexpected) + sum(repeated);
   const uint64_t lacking = total_of(missing), surplus = total_of(unexpected) + total_of(repeated);
   if (wrong < wanted && surplus <= lacking) return std::weak_ordering::less;
   return wrong > wanted && surplus >= lacking ? std::weak_ordering::greater

@@ -151,12 +151,11 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
       const Result<> same = compare(entry, one, entry.unbundled_end());
       return same || same.error().code == Errc::kNotFound;
     };
-    if (own.end >= entry.end || !entry.is_bundled() ||
-        std::ranges::any_of(history_.branches(entry.key), may_be_of)) {
+    if (own.end >= entry.end || std::ranges::any_of(history_.branches(entry.key), may_be_of)) {
       find_branch(backup, entry);
       continue;
     }
-    // A bundle may hold committed records that no broker has applied yet.
+    // A backup may hold committed records that no broker has applied yet.
     history_.fit(entry.key, own.number, entry.end,
                  [&, this](const Branch&) -> std::optional<Violation> {
                    find_branch(backup, entry);

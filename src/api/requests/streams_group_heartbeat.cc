@@ -6,6 +6,8 @@
 #include "api/mutations.h"
 #include "api/routing/groups.h"
 #include "base/internal_topics.h"
+#include "controller/configs/features.h"
+#include "controller/controller.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {
@@ -90,6 +92,11 @@ Outcome<StreamsGroupHeartbeatResponse> streams_group_heartbeat(
   using Response = StreamsGroupHeartbeatResponse;
   if (!serves_streams_groups(request.broker))
     return Response{.error_code = ErrorCode::kUnsupportedVersion};
+  // The next coordinator may run an earlier version, which would end the member.
+  if (message.instance_id)
+    if (auto why =
+            why_delivery_level_is_missing(request.broker.controller().image(), "A static member"))
+      return Response{.error_code = ErrorCode::kInvalidRequest, .error_message = std::move(why)};
   if (auto why = bad_topic_of(message))
     return Response{.error_code = ErrorCode::kStreamsInvalidTopology,
                     .error_message = std::move(why)};

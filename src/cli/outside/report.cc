@@ -1,7 +1,6 @@
 #include "cli/outside/report.h"
 
 #include <algorithm>
-#include <cmath>
 
 #include "base/check.h"
 #include "base/text/strings.h"
@@ -126,9 +125,10 @@ std::string next_steps(const ReportedRun& run) {
   if (run.attempts > 1) {
     text = fmt::format("It has failed in {} of {} runs.\n", run.failures, run.attempts);
     // With so many, a program that is still wrong passes about once in a hundred times.
-
-    const double passes = 1 - static_cast<double>(run.failures) / (run.attempts + 1);
-    repeat = fmt::format(" --repeat {}", std::ceil(std::log(0.01) / std::log(passes)));
+    int count = 0;
+    for (uint32_t passes = 1'000'000; passes > 10'000; ++count)
+      passes -= passes * run.failures / (run.attempts + 1);
+    repeat = fmt::format(" --repeat {}", count);
   }
   if (!run.faults.empty())
     text += fmt::format("Run it again:  --fault {}{}\n",

@@ -21,6 +21,7 @@ namespace {
 constexpr size_t kCsvColumnsMax = 16'384;
 /// The separator is chosen by so many rows.
 constexpr int kCsvSampleRows = 100;
+constexpr size_t kCsvNotesMax = 10;
 
 struct CsvRow {
   size_t line = 0;
@@ -87,7 +88,7 @@ char separator_of(const TextCursor& whole) {
 // A code such as 12E3 is no number, because spreadsheets write an exponent with its sign.
 bool is_csv_number(std::string_view cell) {
   const size_t exponent = cell.find_first_of("eE");
-  return query::is_json_number(cell) && parse_number<double>(cell) &&
+  return query::is_json_number(cell) && json::parse(cell) &&
          (exponent == std::string_view::npos || !is_digit(cell[exponent + 1]));
 }
 
@@ -161,6 +162,10 @@ Result<> CsvTable::survey_rows(TextCursor text) {
       if (cell.empty()) continue;
       if (column.name.empty())
         return csv_mistake(row.line, fmt::format("column {} has no name in the header", i + 1));
+      if (is_csv_number(with_point(cell)) && (separator_ != ',' || !cell.contains(',')))
+        ++column.numbers;
+      else if (!std::ranges::all_of(cell, is_digit) && column.others++ == 0)
+        column.first_other_line = row.line;
       column.is_number = column.is_number && is_csv_number(cell);
       column.is_comma_number = column.is_comma_number && separator_ != ',' && !cell.contains('.') &&
                                is_csv_number(with_point(cell));
@@ -184,8 +189,14 @@ Result<CsvTable> CsvTable::open(TextCursor& text, std::span<const std::string> t
     const auto column = std::ranges::find(table.columns_, name, &Column::name);
     if (column == table.columns_.end())
       return fail(Errc::kInvalid, fmt::format("there is no column \"{}\"", printable(name)));
+    column->others = 0;
     column->is_number = column->is_comma_number = column->is_truth = false;
   }
+  for (const Column& column : table.columns_)
+    if (column.others > 0 && column.numbers >= column.others && notes.size() < kCsvNotesMax)
+      notes.push_back(
+          fmt::format("the column {} is text, because it has no plain number in line {}",
+                      printable(column.name), column.first_other_line));
   std::vector<std::string> converted;
   for (const Column& column : table.columns_)
     if (column.is_comma_number && !column.is_number) converted.push_back(printable(column.name));

@@ -37,6 +37,9 @@ class CsvTable {
     bool is_number = true;
     bool is_comma_number = true;
     bool is_truth = true;
+    size_t numbers = 0;
+    size_t others = 0;
+    size_t first_other_line = 0;
   };
   Result<> read_header(TextCursor& text, std::vector<std::string>& notes);
   Result<> survey_rows(TextCursor text);

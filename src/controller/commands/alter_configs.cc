@@ -301,6 +301,9 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   if (!checked)
     return refused(of_brokers ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig,
                    checked.error().message);
+  if (of_brokers && configs.contains(std::string(kRecordBytesConfig)))
+    if (const auto why = why_delivery_level_is_missing(image, kRecordBytesConfig))
+      return refused(ErrorCode::kInvalidRequest, *why);
   if (kind.of == Kind::kTopic)
     if (const auto why = unserved_topic_config(image, resource.name, *target->before, configs))
       return refused(ErrorCode::kInvalidConfig, *why);

@@ -150,6 +150,7 @@ Outcome<http::Response> seek_to_edge(Task& task, Call& call, int64_t edge) {
   if (partitions.empty()) partitions = instance->assignment();  // As in Kafka's Java client.
   std::map<client::TopicPartition, Offset> to;
   TRY(resolve_seek(task, call, instance->settings(), partitions, edge, to));
+  TRY(check_reader(task, *call.caller, topics_among(to)));
   TRY(instance->seek(task, to, call.deadline));
   return no_content();
 }
@@ -241,6 +242,7 @@ Outcome<http::Response> seek(Task& task, Call& call) {
   }
   for (const auto& [time, partitions] : by_time)
     TRY(resolve_seek(task, call, instance->settings(), partitions, time, to));
+  TRY(check_reader(task, *call.caller, topics_among(to)));
   TRY(instance->seek(task, to, call.deadline));
   return no_content();
 }

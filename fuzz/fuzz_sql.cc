@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   world.start(node);
   world.run_fiber(node, [&](Task& task, Runtime& runtime) {
     const std::string wrong = test::misreading_of(task, runtime, text);
-    CHECK(wrong.empty(), "{}: {}", wrong, text);
+    CHECK(wrong.empty(), wrong + ": " + text);
   });
   return 0;
 }

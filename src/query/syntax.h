@@ -13,9 +13,9 @@
 
 namespace taffrail::query {
 
-/// Of parentheses, calls and subqueries. SQLite's parser stops before that.
+/// The depth of parentheses, calls and subqueries. SQLite's parser stops before that.
 inline constexpr int kNestingMax = 100;
-/// Of operators, each of which is an operand of the next.
+/// The length of a chain of operators, each of which is an operand of the next.
 inline constexpr int kLevelsMax = 500;
 /// The results of a select, or the terms of a GROUP BY or an ORDER BY.
 inline constexpr size_t kColumnsMax = 500;

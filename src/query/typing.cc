@@ -103,9 +103,11 @@ class Typist {
   /// Nothing if its columns are not known yet.
   using Relation = std::optional<Attributes>;
 
-  bool has_room(size_t name_size = 0) { return (count_ += 1 + name_size / 64) <= kAttributesMax; }
+  bool is_within_limit(size_t name_size = 0) {
+    return (count_ += 1 + name_size / 64) <= kAttributesMax;
+  }
   const Attribute* add(Attribute attribute) {
-    has_room(attribute.name.size());
+    is_within_limit(attribute.name.size());
     return &tree_.attributes.emplace_back(std::move(attribute));
   }
   std::string name_at(size_t token) const { return lower_case(tokens_[token].unquoted()); }
@@ -260,7 +262,7 @@ class Typist {
     table.columns.clear();
     table.is_topic = *columns == topic_;
     for (const Attribute* column : *columns) {
-      if (!has_room(qualifier.size() + column->name.size())) return;
+      if (!is_within_limit(qualifier.size() + column->name.size())) return;
       const bool is_starred = column->topic_column <= kHeadersColumn;
       const NameScope::Entry entry{column, &table};
       const auto [known, is_new] = scope.names.try_emplace({"", column->name}, entry);
@@ -278,7 +280,7 @@ class Typist {
   }
 
   void add_tables(Node& owner, NameScope& scope) {
-    for (size_t i = 0; i < owner.parts.size() && has_room(); ++i) {
+    for (size_t i = 0; i < owner.parts.size() && is_within_limit(); ++i) {
       Node& table = *owner.parts[i];
       if (!table.is_table()) continue;
       const Node* after = i + 1 < owner.parts.size() ? owner.parts[i + 1] : nullptr;
@@ -315,7 +317,7 @@ class Typist {
     for (Node* part : node.parts) {
       if (part->kind == Node::kStar)
         for (const Attribute* column : scope.starred[name_at(part->word)])
-          if (has_room()) node.columns.push_back(column);
+          if (is_within_limit()) node.columns.push_back(column);
       if (part->kind != Node::kResult) continue;
       visit(*part->parts[0], scope);
       const Node& result = *part->parts[0];
@@ -377,7 +379,8 @@ class Typist {
   Attributes renamed(const Node& common, const Attributes& columns) {
     if (common.parts.size() == 1) return columns;
     Attributes found;
-    for (size_t i = 0; i < std::min(common.parts.size() - 1, columns.size()) && has_room(); ++i)
+    for (size_t i = 0; i < std::min(common.parts.size() - 1, columns.size()) && is_within_limit();
+         ++i)
       found.push_back(united(tree_.name_of(*common.parts[i]), {columns[i]}));
     return found;
   }
@@ -412,11 +415,12 @@ class Typist {
       if (common == nullptr || arms.size() > 1) continue;
       Attributes assumed;
       for (const Attribute* column : part->columns)
-        if (has_room()) assumed.push_back(add({column->name, guesses ? column->type : Type::kAny}));
+        if (is_within_limit())
+          assumed.push_back(add({column->name, guesses ? column->type : Type::kAny}));
       common_tables_[tree_.name_of(*common)].back() = renamed(*common, assumed);
     }
     node.columns = arms[0].first->columns;
-    for (size_t i = 0; arms.size() > 1 && i < node.columns.size() && has_room(); ++i) {
+    for (size_t i = 0; arms.size() > 1 && i < node.columns.size() && is_within_limit(); ++i) {
       Attributes inputs;
       for (const auto& [arm, scope] : arms)
         if (i < arm->columns.size()) inputs.push_back(arm->columns[i]);

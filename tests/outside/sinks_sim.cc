@@ -194,9 +194,9 @@ TEST(Sinks, AServiceIsStruckWhileItIsFed) {
     const std::string fault = "overtake on=produce:invoices#1";
     EXPECT_THAT(default_plan(spec).faults, testing::Contains(fault));
     EXPECT_EQ(run({fault}, true).cause, answers_first ? "answer-before-write" : "");
-    const Outcome impatient = run({fault}, false);
-    EXPECT_EQ(impatient.status, Status::kOk);
-    EXPECT_THAT(impatient.remarks, testing::Contains(testing::HasSubstr("not judged")));
+    const Outcome given_up = run({fault}, false);
+    EXPECT_EQ(given_up.status, Status::kOk);
+    EXPECT_THAT(given_up.remarks, testing::Contains(testing::HasSubstr("not judged")));
   }
 }
 

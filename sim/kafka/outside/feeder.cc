@@ -132,7 +132,7 @@ void Feeder::run_command(Task& task) {
   for (const std::string& topic : std::set(traffic_.fetched)) await_all_partitions(task, topic);
   command_ = &processes_.start(Program::kFeed);
   stage_.await(task, kForever, [&] { return !is_command_running(); });
-  // Whoever sends the requests then knows that they may be lost.
+  // A feed that fails tells its sender that they may be lost.
   if (command_->status != 0 && spec.is_planned && spec.calm->read.empty() &&
       !stage_.story.strikes.empty()) {
     stage_.remarks.emplace_back(

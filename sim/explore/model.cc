@@ -12,6 +12,7 @@ void observe(World& world, const RunOptions& options) {
   world.trace().keep_time_line(options.time_line);
   world.record(options.recording);
   world.trace().watch(options.watch_first, options.watch_count);
+  for (const auto& [when, look] : options.looks) world.look_at(when, look);
   if (options.ends_when_overdue) world.timeout_factor = 1;
 }
 

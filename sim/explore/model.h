@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -30,6 +31,8 @@ struct TimeLineFilter {
   Instant from{};               ///< Nothing before; world time.
 };
 
+using Looks = std::vector<std::pair<Instant, std::function<void(World&)>>>;
+
 /// How a run is observed. None of these changes its course.
 struct RunOptions {
   bool time_line = false;
@@ -40,6 +43,7 @@ struct RunOptions {
   Recording* recording = nullptr;               ///< Receives the notes, if given.
   /// The run ends as soon as a wait is overdue, which saves time if it is known to stay stuck.
   bool ends_when_overdue = false;
+  Looks looks = {};  ///< For World::look_at().
 };
 
 /// The result of a run. Counts are exact: the same for the same scenario and code.

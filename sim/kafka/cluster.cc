@@ -14,6 +14,7 @@
 #include "node/shard/shard.h"
 #include "registry/known_ids.h"
 #include "security/credentials.h"
+#include "sim/kafka/cluster_state.h"
 #include "sim/kafka/drills/stuck.h"
 #include "sim/kafka/wait.h"
 
@@ -66,6 +67,9 @@ struct SimCluster::Process {
 SimCluster::SimCluster(World& world, ClusterOptions options)
     : world_(world), options_(std::move(options)) {
   processes_.resize(options_.brokers);
+  describer_ =
+      std::make_shared<std::function<std::string()>>([this] { return print_state(*this); });
+  world_.describe_by(describer_);
   for (uint32_t i = 0; i < options_.brokers; ++i)
     shards_.push_back(std::max(directories(), options_.shards.empty()
                                                   ? options_.config.shards

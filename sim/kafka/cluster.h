@@ -175,6 +175,7 @@ class SimCluster {
   std::vector<NodeId> brokers_;
   std::vector<NodeId> clients_;
   std::vector<std::weak_ptr<Process>> processes_;
+  std::shared_ptr<std::function<std::string()>> describer_;
 };
 
 }  // namespace taffrail::sim

@@ -179,18 +179,22 @@ function watchPointer() {
   }, { passive: false });
 }
 
-/** The log that the explanation cites most often, or else the one with the most notes. */
+/** The log that the explanation cites most often, or else the one with the most notes. An
+ * application's own topics come first. */
 function firstLog() {
   const cited = lines.map((line) => (line.note === null ? "" : logOf(notes[line.note])));
   /** @param {string} log */
   const weight = (log) => cited.filter((one) => one === log).length * notes.length + (notesOfLog.get(log) ?? []).length;
-  return [...notesOfLog.keys()].sort((a, b) => weight(b) - weight(a))[0] ?? "";
+  const logs = [...notesOfLog.keys()];
+  const own = logs.filter((log) => run.application?.curves.some(({ name }) => log.startsWith(`${name}-`)));
+  return (own.length > 0 ? own : logs).sort((a, b) => weight(b) - weight(a))[0] ?? "";
 }
 
 function openPage() {
   document.title = element("title").textContent = run.title;
   element("summary").textContent = run.summary;
   element("scenario").textContent = run.scenario.join("\n");
+  if (run.application) drawApplication(run.application);
   drawExplanation();
   logChoice.append(...[...notesOfLog.keys()].sort().map((log) => new Option(log, log)));
   logChoice.onchange = () => showLog(logChoice.value);

@@ -7,6 +7,7 @@
  *   subjects: Subject[], values: Record<string, number | undefined>}} Note
  * @typedef {{role: string, at_ns: number, who: string, text: string, note: number | null}} Line
  * @typedef {{title: string, summary: string, scenario: string[], from_ns: number,
+ *   application: Application | null,
  *   recording: {machines: string[], explanation: Line[], notes: Note[]}}} Run
  * @typedef {{at_ns: number, level: number}} Point
  * @typedef {{from: number, to: number, kind: string, label: string}} Span

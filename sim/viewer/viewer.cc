@@ -51,10 +51,10 @@ std::string page_of_run(const PageHead& head, const Recording& recording,
   constexpr std::string_view kPlace = "@RUN@";
   const size_t at = kViewerPage.find(kPlace);
   return fmt::format(
-      R"({}{{"title":{},"summary":{},"scenario":[{}],"from_ns":{},"recording":{}}}{})",
+      R"({}{{"title":{},"summary":{},"scenario":[{}],"from_ns":{},"application":{},"recording":{}}}{})",
       kViewerPage.substr(0, at), json_string(head.title), json_string(head.summary), lines,
-      head.from.ns, json_from(head.from, recording, explanation),
-      kViewerPage.substr(at + kPlace.size()));
+      head.from.ns, head.application.empty() ? "null" : head.application,
+      json_from(head.from, recording, explanation), kViewerPage.substr(at + kPlace.size()));
 }
 
 }  // namespace taffrail::sim

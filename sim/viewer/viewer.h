@@ -13,6 +13,8 @@ struct PageHead {
   std::string summary;
   std::string scenario;  ///< The text of its file.
   Instant from{};        ///< Routine notes before this moment are left out.
+  /// The JSON of an application's course (application.js), with texts by json_string(); or empty.
+  std::string application = {};
 };
 
 /// All text of the run stays text in the page, whatever bytes it holds.

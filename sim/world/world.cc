@@ -133,8 +133,21 @@ World::~World() {
   for (size_t i = nodes_.size(); i-- > 0;) nodes_[i]->die(Machine::Death::kProcess);
 }
 
+std::string World::state() const {
+  std::string text;
+  for (const auto& describer : describers_)
+    if (const auto describe = describer.lock()) text += (*describe)();
+  return text;
+}
+
+void World::look_before(Instant next) {
+  while (!looks_.empty() && looks_.begin()->first < next)
+    looks_.extract(looks_.begin()).mapped()(*this);
+}
+
 bool World::step() {
   if (failure_) return false;
+  if (!looks_.empty()) look_before(engine_.next_time());
   if (!engine_.run_one()) return false;
   if (!unread_.empty()) deliver_notes();
   settle();
@@ -167,6 +180,7 @@ void World::run_to(Instant at) {
   settle();
   while (engine_.next_time() <= at)
     if (!step()) return;
+  look_before(at);
   engine_.advance_to(at);
 }
 

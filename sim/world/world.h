@@ -176,6 +176,16 @@ class World {
   std::function<void(NodeId, std::string_view line)> on_warning;
   /// Likewise for the lines of all levels.
   std::function<void(NodeId, std::string_view line)> on_log;
+  /// Calls `look` once, between the last event that is due by `when` and the next one.
+  void look_at(Instant when, std::function<void(World&)> look) {
+    looks_.emplace(when, std::move(look));
+  }
+  /// Adds to state() for as long as the caller keeps `describe`.
+  void describe_by(const std::shared_ptr<std::function<std::string()>>& describe) {
+    describers_.push_back(describe);
+  }
+  /// What the system under test holds at this moment, in lines for people.
+  std::string state() const;
   /// Why the world stopped by itself: a livelock, too many events. Or what fail_run() was told.
   const std::optional<Violation>& failure() const { return failure_; }
   /// Ends the run: a checker found something. The first reason stays.
@@ -221,6 +231,7 @@ class World {
   };
 
   bool step();
+  void look_before(Instant next);
   void copy_recorded_note();
   void deliver_notes();
   void settle();
@@ -255,6 +266,8 @@ class World {
   const Note* recorded_ = nullptr;  ///< The last of `unread_`, if it is filled in a recording.
   Instant disturbed_{};
   std::string replay_token_;
+  std::multimap<Instant, std::function<void(World&)>> looks_;
+  std::vector<std::weak_ptr<std::function<std::string()>>> describers_;
 };
 
 }  // namespace taffrail::sim

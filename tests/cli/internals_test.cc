@@ -145,11 +145,26 @@ TEST(Internals, ListTheActionsOfPrivateRequests) {
 /// The name of the table that lists a setting.
 std::string table_of(const sim::RunSetting& setting) {
   static const std::pair<std::string_view, const char*> kByPrefix[] = {
-      {"queues.", "queue"},          {"security.", "security"},    {"clients.access", "security"},
-      {"registry.", "registry"},     {"mirror.", "mirror"},        {"tier.", "tier"},
-      {"clients.writes", "audit"},   {"clients.members", "audit"}, {"clients.reads", "audit"},
-      {"clients.versions", "audit"}, {"states", "check"},          {"end.rotation", "check"},
-      {"end.health", "check"},       {"clients.stuck", "check"},   {"streams.commits", "check"}};
+      {"queues.", "queue"},
+      {"security.", "security"},
+      {"clients.access", "security"},
+      {"registry.", "registry"},
+      {"mirror.", "mirror"},
+      {"tier.", "tier"},
+      {"clients.writes", "audit"},
+      {"clients.members", "audit"},
+      {"clients.reads", "audit"},
+      {"clients.versions", "audit"},
+      {"states", "check"},
+      {"end.rotation", "check"},
+      {"end.health", "check"},
+      {"clients.stuck", "check"},
+      {"streams.commits", "check"},
+      {"net.", "world"},
+      {"disk.", "world"},
+      {"cpu.", "world"},
+      {"clock.", "world"},
+      {"fault_points", "world"}};
   for (const auto& [prefix, table] : kByPrefix)
     if (setting.name.starts_with(prefix)) return table;
   return "general";
@@ -157,12 +172,8 @@ std::string table_of(const sim::RunSetting& setting) {
 
 TEST(Internals, ListTheSettingsOfSimulatedRuns) {
   std::map<std::string, std::string> tables;
-  std::vector<std::string_view> plain;
   for (const sim::RunSetting& row : sim::RunSetting::all()) {
-    if (row.meaning.empty()) {
-      plain.push_back(row.name);
-      continue;
-    }
+    EXPECT_FALSE(row.meaning.empty()) << row.name;
     const std::string values =
         row.words.empty() ? fmt::format("{} to {}", row.print(row.least), row.print(row.most))
                           : fmt::format("`{}`", fmt::join(row.words, "`, `"));
@@ -172,7 +183,6 @@ TEST(Internals, ListTheSettingsOfSimulatedRuns) {
   for (const auto& [name, rows] : tables)
     expect_table(kSimulatorPage, name + " settings",
                  "| setting | values | default | meaning |\n|---|---|---|---|\n" + rows);
-  expect_table(kSimulatorPage, "plain settings", fmt::format("`{}`.\n", fmt::join(plain, "`, `")));
 }
 
 TEST(Internals, ListTheScriptedFaults) {

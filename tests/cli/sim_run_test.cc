@@ -175,7 +175,7 @@ TEST(SimExplain, NamesTheFaultThatTheFailureNeeds) {
   EXPECT_THAT(ran.text, testing::ContainsRegex("n2 +loses power\n"));
   EXPECT_THAT(ran.text, HasSubstr("waiting: n2: is down"));
   EXPECT_THAT(ran.text, Not(HasSubstr("clock")));
-  EXPECT_THAT(run_sim("explain 3").text, HasSubstr("does not fail"));
+  EXPECT_THAT(run_sim("explain 3").text, HasSubstr("does not fail: `replay --html`"));
   EXPECT_THAT(run_sim("explain 3 --about nothing").text, HasSubstr("no note has this subject"));
   EXPECT_THAT(run_sim("explain 3 --window 2s..1s").text, HasSubstr("give two times in order"));
 }
@@ -207,6 +207,21 @@ TEST(SimReplay, TheTimeLineCanBeFiltered) {
   EXPECT_THAT(
       run_sim("replay --from 1h 'taffrail scenario, format 1\nseed 3\ndrawn_world 0\n'").text,
       testing::AllOf(HasSubstr("trace hash"), Not(HasSubstr(" n2 "))));
+}
+
+TEST(SimReplay, PrintsTheStateAtAMomentWithoutChangingTheRun) {
+  const std::string scenario =
+      "'taffrail scenario, format 2\nseed 1\nlength_ms 6000\nmembers 2\ntransactions 1\n"
+      "fault 1 kill nodes=2 at=4s for=1s\n'";
+  const Ran ran = run_sim("replay --state-at 4.5 --state-at 1h " + scenario);
+  EXPECT_EQ(ran.status, 0) << ran.text;
+  for (const char* part : {"At 4.500s: n1 serves, n2 is down, n3 serves\n", "\norders-0\n  n1  ",
+                           "leader in term", "      producer ", "\ngroup ", "  committed ",
+                           "\ntransaction ", "the run ends before 3600.000s"})
+    EXPECT_THAT(ran.text, HasSubstr(part));
+  const Ran plain = run_sim("replay --quiet " + scenario);
+  EXPECT_THAT(ran.text, HasSubstr(plain.text.substr(plain.text.find("trace hash"))));
+  EXPECT_THAT(run_sim("replay 3 --break-at 1").text, HasSubstr("gdb --args"));
 }
 
 TEST(SimReplay, TellsWhereItWentWrongAndWhatEachMachineWaitsFor) {

@@ -2,6 +2,7 @@
 // refused. Method: journals of whole runs are replayed as they are, cut, damaged and edited.
 #include <gmock/gmock.h>
 
+#include "json/json.h"
 #include "outside/support/programs.h"
 #include "sim/kafka/outside/journal.h"
 #include "sim/kafka/outside/replay.h"
@@ -44,6 +45,27 @@ TEST(Journals, ReplayToTheSameOutcomeWithOrWithoutNotes) {
     for (const ExplanationLine& line : std::span(noted.explanation).subspan(1))
       EXPECT_TRUE(line.note) << line.text;
   }
+}
+
+TEST(Journals, ShowHowFarTheApplicationHadReadWrittenAndCommitted) {
+  const Main hasty = billing({.commits_first = true});
+  RunSpec spec = calibrated(billing_test(), hasty);
+  spec.faults = {"crash on=produce#4"};
+  FakeHost host(spec, hasty);
+  const Outcome live = host.pump_to_end();
+  Recording recording;
+  const json::Value course =
+      json::parse(replayed(host.journal, {.recording = &recording}).application).value();
+  std::map<std::string, int64_t> ends;
+  for (const json::Value& curve : *course.find("curves")->array())
+    ends[*curve.find("deed")->string() + " " + *curve.find("name")->string()] =
+        *curve.find("points")->array()->back().find("level")->integer();
+  ASSERT_FALSE(live.damage.empty());
+  EXPECT_EQ(course.find("damage")->array()->size(), live.damage.size());
+  EXPECT_EQ(ends, (std::map<std::string, int64_t>{
+                      {"read orders", kOrders},
+                      {"committed orders by billing", kOrders},
+                      {"acknowledged invoices", kOrders - std::ssize(live.damage)}}));
 }
 
 TEST(Journals, ThatAreCutShortReplayToTheirEnd) {

@@ -219,6 +219,65 @@ TEST(Judge, HeartbeatsKeepARunFromEndingOnlyIfACheckMightReadThem) {
               Contains(HasSubstr("stop writing to beats.")));
 }
 
+// It takes its work from elsewhere, and never exits.
+Main relay() {
+  return [](const Process& p) -> Result<> {
+    TRY(uploader({})(p));
+    while (!p.is_terminated) p.pause(100_ms);
+    return {};
+  };
+}
+
+TEST(Judge, ARelayIsNotAwaitedLongAfterItsOutput) {
+  RunSpec spec = billing_test();
+  spec.inputs.clear();
+  const Outcome first = FakeHost(spec, relay()).pump_to_end();
+  EXPECT_EQ(first.behaviour.written.at("invoices"), uint64_t{kOrders});
+  EXPECT_LT(first.length, 16_s);
+  spec.first_output = kOrders;
+  EXPECT_LT(FakeHost(spec, relay()).pump_to_end().length, 6_s);
+}
+
+TEST(Judge, AConsumerThatNeverCommitsIsNotAwaitedLong) {
+  const Main careless = [](const Process& p) {
+    client::Producer producer(p.cluster, {});
+    client::GroupMember member(p.cluster, {.group = "billing", .topics = {"orders"}});
+    const Result<> result = [&]() -> Result<> {
+      TRY(member.stay_joined(p.task));
+      while (!p.is_terminated) {
+        const std::vector<client::Polled> batches = TRY(member.poll(p.task, p.after(100_ms)));
+        for (const client::Polled& batch : batches)
+          for (const client::ConsumedRecord& record : batch.records)
+            TRY(TRY(producer.send(p.task, "invoices", 0, {{}, record.value})).wait(p.task));
+      }
+      return {};
+    }();
+    member.close(p.task);
+    producer.close(p.task);
+    return result;
+  };
+  const Outcome outcome = FakeHost(billing_test(), careless).pump_to_end();
+  EXPECT_EQ(outcome.behaviour.written.at("invoices"), uint64_t{kOrders});
+  EXPECT_LT(outcome.length, 22_s);
+  EXPECT_THAT(outcome.remarks, Contains(HasSubstr("committed no offset")));
+}
+
+TEST(Judge, ServeEndsBeforeItsDisksFillTheMemory) {
+  RunSpec spec;
+  spec.command = "upload";
+  spec.stored_bytes_max = 32_MiB;
+  const Main endless = [](const Process& p) -> Result<> {
+    client::Producer producer(p.cluster, {});
+    for (int i = 0; i < 100; ++i)
+      if (const auto sent = producer.send(p.task, "invoices", 0, {{}, std::string(500'000, 'x')}))
+        (void)sent->wait(p.task);
+    producer.close(p.task);
+    return {};
+  };
+  spec.topics = {"invoices"};
+  expect_end(FakeHost(spec, endless).pump_to_end(), Status::kNoVerdict, "kept in memory");
+}
+
 TEST(Judge, AConnectionThatOutlivesAKillGivesNoVerdict) {
   RunSpec spec = calibrated(billing_test(), billing());
   spec.faults = {"crash on=commit"};

@@ -1,5 +1,7 @@
 #include "sim/kafka/outside/backlog.h"
 
+#include "partition/queues/queues.h"
+
 namespace taffrail::sim::outside {
 namespace {
 
@@ -33,6 +35,16 @@ Offset committed_by_all(const std::map<std::string, OffsetMap>& groups, const To
   return lowest.value_or(Offset(0));
 }
 
+// Workers commit no offsets. Their input is done once no queue of the partition has a record left.
+bool are_queues_finished(Stage& stage, const PartitionKey& key) {
+  const std::optional<uint32_t> leader = stage.cluster.leader_of(key);
+  const Partition* partition = leader ? stage.cluster.node(*leader)->find_partition(key) : nullptr;
+  if (partition == nullptr) return false;
+  const std::vector<QueueDescription> queues = partition->queues().describe_all();
+  return !queues.empty() &&
+         std::ranges::all_of(queues, [](const QueueDescription& one) { return one.lag == 0; });
+}
+
 bool has_begun_at_end(const Story& story, uint64_t process, const TopicPartition& at, Offset end) {
   std::optional<Offset> lowest;
   for (const Seek& seek : story.seeks)
@@ -57,7 +69,7 @@ Backlog backlog_of(Stage& stage, Traffic& traffic, uint64_t process) {
     for (const Ledger* log : stage.oracles.logs_of(topic)) {
       const TopicPartition at{topic, log->key.partition};
       const Offset end = end_of_records(*log);
-      if (committed_by_all(groups, at) >= end) continue;
+      if (committed_by_all(groups, at) >= end || are_queues_finished(stage, log->key)) continue;
       backlog.uncommitted.insert(topic);
       if (own.reached[at] < end && !own.reads_queue) backlog.unfetched.push_back(at.text());
       if (stage.spec.calm && std::ranges::count(stage.spec.calm->committed, topic) > 0)

@@ -82,6 +82,12 @@ bool Director::prepare(Task& task) {
   if (!prepared)
     stage_.end({Status::kNoVerdict,
                 "the topics could not be created: " + shown(prepared.error().message, 300)});
+  for (const InputTopic& input : spec_.inputs)
+    if (!input.schema.empty() && !stage_.is_over())
+      if (const Result<> added = register_schema(task, stage_, input); !added)
+        stage_.end(
+            {Status::kUnusable, fmt::format("--input-schema {} could not be registered: {}",
+                                            input.topic, shown(added.error().message, 300))});
   return !stage_.is_over();
 }
 
@@ -123,6 +129,11 @@ void Director::test(Task& task) {
       stage_.remarks.emplace_back(
           "The application had written fewer records than it read when SIGTERM ended it. Unless it "
           "filters or combines records, it loses some without any fault.");
+    if (!spec_.calm && !conduct().groups.empty() && !conduct().reads_queue &&
+        !requests_.contains("commit"))
+      stage_.remarks.emplace_back(
+          "The application committed no offset while it ran, so no fault is aimed at a commit. If "
+          "it commits only rarely, raise --settle.");
     if (!spec_.calm) return reject_calm_exit();
     const Backlog left = backlog();
     const bool has_work = !feeder_.is_done() || left.owes_commit || !left.unfetched.empty();
@@ -160,6 +171,7 @@ bool Director::seems_done(Duration quiet) {
   const Backlog left = backlog();
   if (!left.unfetched.empty()) return false;
   const Duration settled = kQuietTime + spec_.settle;
+  const Duration longest = std::max(settled, kCommitTime);
   const bool is_lacking = lacks_output();
   const bool is_complete = spec_.calm && !spec_.is_judged_outside() && !is_lacking;
   if (stage_.oracles.has_open_transaction() && !(is_complete && quiet >= settled)) return false;
@@ -169,17 +181,20 @@ bool Director::seems_done(Duration quiet) {
   if (input_records == 0) {
     // Without input, only its exit tells for certain that it is done.
     if (spec_.calm && spec_.calm->exits) return false;
-    return quiet >= (is_complete ? kQuietTime : std::max(settled, kCommitTime));
+    if (is_complete || has_repeated_output()) return quiet >= kQuietTime;
+    return quiet >= (!spec_.calm && promised_records() > 0 ? settled : longest);
   }
   if (is_complete && !faults_.has_armed() && allows_duplicates(spec_)) return true;
-  const bool awaits_more = is_lacking || (may_lack_output() && stage_.now() + 1_s < deadline_);
+  const bool awaits_more =
+      is_lacking || (may_lack_output() && !has_repeated_output() && stage_.now() + 1_s < deadline_);
   if ((!spec_.calm || is_lacking) && left.uncommitted.empty() && quiet >= kQuietTime)
     records_at_rest_ = promised_records();
   if (left.uncommitted.empty()) return quiet >= (awaits_more ? settled : kQuietTime);
   if (is_complete) return quiet >= (left.owes_commit || faults_.has_armed() ? settled : kQuietTime);
-  const bool may_commit = spec_.calm ? left.owes_commit : !conduct().groups.empty();
+  const bool may_commit =
+      spec_.calm ? left.owes_commit : !conduct().groups.empty() && may_write_at_commit();
   const bool is_due = conduct().reads_queue || (may_commit && traffic_.has_uncommitted_fetch);
-  return quiet >= (is_due ? std::max(settled, kCommitTime) : settled);
+  return quiet >= (is_due ? longest : settled);
 }
 
 uint64_t Director::promised_records() {
@@ -187,6 +202,19 @@ uint64_t Director::promised_records() {
   for (const Expectation& one : spec_.expectations)
     records += stage_.oracles.committed_records(one.topic);
   return records;
+}
+
+bool Director::has_repeated_output() {
+  return !spec_.calm && !spec_.is_judged_outside() && spec_.first_output > 0 &&
+         promised_records() >= spec_.first_output;
+}
+
+bool Director::may_write_at_commit() {
+  if (traffic_.stored_commits > 0 || may_lack_output()) return true;
+  return std::ranges::any_of(spec_.expectations, [&](const Expectation& one) {
+    return !one.is_sink() &&
+           (one.promise == Promise::kLatest || stage_.oracles.committed_records(one.topic) == 0);
+  });
 }
 
 bool Director::lacks_output() {

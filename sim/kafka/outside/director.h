@@ -37,6 +37,11 @@ class Director {
   bool seems_done(Duration quiet);
   /// The committed records in the topics of --expect.
   uint64_t promised_records();
+  /// Whether the second calm run has as much output as the first.
+  bool has_repeated_output();
+  /// Whether a calm run has to wait for a rare commit: the application has committed before, or may
+  /// hold output back until then, as Kafka Streams does.
+  bool may_write_at_commit();
   bool lacks_output();
   /// Whether a calm run has less output than input, as a filter or unfinished work has.
   bool may_lack_output();

@@ -1,8 +1,10 @@
 #include "sim/kafka/outside/errands.h"
 
+#include "base/schema_id.h"
 #include "client/admin/admin.h"
 #include "client/coordinator_link.h"
 #include "client/producer/producer.h"
+#include "json/json.h"
 #include "protocol/messages/share_group_heartbeat.h"
 #include "protocol/messages/streams_group_heartbeat.h"
 
@@ -94,6 +96,22 @@ Result<> create_named_topics(Task& task, Stage& stage) {
   });
 }
 
+Result<> register_schema(Task& task, Stage& stage, const InputTopic& input) {
+  const http::Request request{.method = "POST",
+                              .path = "/subjects/" + input.topic + "-value/versions",
+                              .headers = {{"content-type", "application/json"}},
+                              .body = input.schema};
+  return run_errand(task, stage, [&](client::Cluster&, Instant deadline) -> Result<> {
+    const http::Response response =
+        TRY(stage.gateways.connect(stage.runtime(), 0)->send(task, request, deadline));
+    if (response.status != 200)
+      return fail(response.status < 500 ? Errc::kInvalid : Errc::kUnavailable, response.body);
+    const json::Value reply = TRY(json::parse(response.body));
+    stage.schema_ids[input.topic] = static_cast<int32_t>(*reply.find("id")->integer());
+    return {};
+  });
+}
+
 Result<> set_message_limit(Task& task, Stage& stage, const std::string& topic,
                            const std::optional<std::string>& value) {
   return run_errand(task, stage, [&](client::Cluster& cluster, Instant deadline) {
@@ -110,7 +128,9 @@ Result<OffsetMap> write_lines(Task& task, Stage& stage, const InputTopic& input,
   const auto write = [&]() -> Result<OffsetMap> {
     std::vector<client::Delivery> deliveries;
     for (size_t i = begin; i < end; ++i) {
-      client::Record record{std::nullopt, input.lines[i]};
+      client::Record record{std::nullopt, ""};
+      if (!input.schema.empty()) append_schema_id(*record.value, stage.schema_ids.at(input.topic));
+      *record.value += input.lines[i];
       if (!input.keys.empty()) record.key = input.keys[i];
       stage.spend(Stage::Cost::kSent, record.value->size() + record.key.value_or("").size());
       const auto to = record.key ? std::nullopt : std::optional(partition_of(i));

@@ -10,6 +10,8 @@ namespace taffrail::sim::outside {
 Result<> prepare_coordinators(Task& task, Stage& stage);
 /// Creates the topics that the run names and that do not exist, and waits for their leaders.
 Result<> create_named_topics(Task& task, Stage& stage);
+/// Fills in Stage::schema_ids for an input that has a schema.
+Result<> register_schema(Task& task, Stage& stage, const InputTopic& input);
 /// Without a value, the topic has the default again.
 Result<> set_message_limit(Task& task, Stage& stage, const std::string& topic,
                            const std::optional<std::string>& value);

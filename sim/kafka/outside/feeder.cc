@@ -20,7 +20,7 @@ void Feeder::start() {
         stage_.end({stage_.spec.calm ? Status::kNoVerdict : Status::kUnusable,
                     fmt::format("--input {} could not be written: {}", input.topic,
                                 shown(fed.error().message, 300)),
-                    "Use --feed for records that need schemas."});
+                    "Give --input-schema if the topic checks schemas."});
       --feeding_;
     });
   if (stage_.spec.has_feed) stage_.spawn("feeder", [this](Task& task) { run_command(task); });

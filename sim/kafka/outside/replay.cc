@@ -1,5 +1,6 @@
 #include "sim/kafka/outside/replay.h"
 
+#include "sim/kafka/outside/course.h"
 #include "sim/kafka/outside/run.h"
 #include "sim/kafka/time_line.h"
 
@@ -132,6 +133,8 @@ class StoredRun final : public JournalTrial {
     if (options.time_line)
       result.time_line = print_time_line(stage.cluster, result.violation, options.shown);
     replay.explanation = lines_for_page(replay.outcome, stage.now(), options.recording);
+    if (options.recording != nullptr)
+      replay.application = course_as_json(stage.story, replay.outcome);
     return replay;
   }
 

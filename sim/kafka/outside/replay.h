@@ -20,6 +20,7 @@ struct Replay {
   std::vector<ExplanationLine> explanation;
   /// For PageHead::from. The brokers' routine notes are kept only for some seconds from here.
   Instant page_from;
+  std::string application;  ///< For PageHead::application. Only with RunOptions::recording.
 };
 
 /// A journal cannot be changed: faults() is empty, and with_faults() and simpler() return null.

@@ -29,6 +29,9 @@ struct InputTopic {
   std::string topic;
   std::vector<std::string> lines;
   std::vector<std::string> keys = {};  ///< One for each line, or none.
+  /// The body of the request that registers TOPIC-value. With it, each line is a record's value
+  /// without the schema's id.
+  std::string schema = {};
 };
 /// Splits a file's `text`. Empty lines are skipped. Errors: kInvalid if there is no line, and
 /// kTooLarge with the number of a line that no broker would accept.
@@ -87,6 +90,8 @@ struct RunSpec {
   std::optional<uint64_t> seed;
   std::vector<InputTopic> inputs;
   std::vector<std::string> topics;  ///< They are created, like those of inputs and expectations.
+  /// The disks of all brokers are in memory, so the run ends when they hold more.
+  ByteCount stored_bytes_max = 1_GiB;
 
   bool has_setup = false;
   bool has_feed = false;
@@ -96,6 +101,8 @@ struct RunSpec {
   std::string dead_letters;
   /// Baseline::behaviour (plan.h). A test without it is a calm run.
   std::optional<Behaviour> calm;
+  /// For the second calm run: the records that the first has written to the topics of --expect.
+  std::optional<uint64_t> first_output;
   Duration settle = 10_s;
   Duration timeout = 120_s;  ///< For the application, and for each command but --feed.
   bool is_planned = false;   ///< Its faults were not named by the user.

@@ -11,7 +11,7 @@ template <class Struct>
 void walk_fields(Struct& s, auto& walk) {
   using T = std::remove_const_t<Struct>;
   if constexpr (std::is_same_v<T, InputTopic>)
-    walk(s.topic, s.lines, s.keys);
+    walk(s.topic, s.lines, s.keys, s.schema);
   else if constexpr (std::is_same_v<T, Expectation>)
     walk(s.topic, s.promise, s.id, s.command);
   else if constexpr (std::is_same_v<T, Damage>)
@@ -22,7 +22,8 @@ void walk_fields(Struct& s, auto& walk) {
   else if constexpr (std::is_same_v<T, RunSpec>)
     walk(s.build, s.wall_start.ms, s.host, s.ports, s.spared_ports, s.is_test, s.command, s.faults,
          s.seed, s.inputs, s.topics, s.has_setup, s.has_feed, s.has_check, s.expectations,
-         s.dead_letters, s.calm, s.settle.ns, s.timeout.ns, s.is_planned);
+         s.dead_letters, s.calm, s.settle.ns, s.timeout.ns, s.is_planned, s.first_output,
+         s.stored_bytes_max);
   else if constexpr (std::is_same_v<T, FaultStatus>)
     walk(s.number, s.line, s.state, s.detail);
   else if constexpr (std::is_same_v<T, Step>)

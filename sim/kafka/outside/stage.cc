@@ -1,5 +1,6 @@
 #include "sim/kafka/outside/stage.h"
 
+#include "base/text/quantity.h"
 #include "controller/controller.h"
 #include "schema/schema.h"
 
@@ -120,7 +121,19 @@ void Stage::tell(char mark, std::string who, std::string text) {
   if (oracles.is_checking()) story.incidents.push_back(std::move(step));
 }
 
+void Stage::limit_disks() {
+  ByteCount stored = 0;
+  for (uint32_t i = 0; i < kBrokers; ++i)
+    stored += world.disk(cluster.broker(i)).image().used_bytes();
+  if (stored <= spec.stored_bytes_max) return;
+  end({Status::kNoVerdict,
+       fmt::format("the brokers' disks, which are kept in memory, hold more than {}",
+                   size_text(spec.stored_bytes_max)),
+       "Use `taffrail up` for so much data."});
+}
+
 void Stage::spend(Cost cost, uint64_t amount) {
+  if (cost == Cost::kSent) limit_disks();
   const auto [most, words] = kCostLimits[static_cast<size_t>(cost)];
   if ((spent_[static_cast<size_t>(cost)] += amount) <= most || has_exceeded_) return;
   has_exceeded_ = true;

@@ -69,9 +69,12 @@ class Stage {
   std::vector<Order> orders;
   std::vector<std::string> remarks;
   std::map<std::string, std::vector<std::string>> sink_rows;  ///< By sink, once it is read.
+  std::map<std::string, int32_t> schema_ids;                  ///< By topic of an input.
   std::optional<Ending> ending;
 
  private:
+  void limit_disks();
+
   Recording* const recording_;
   std::array<uint64_t, 6> spent_{};
   bool has_exceeded_ = false;

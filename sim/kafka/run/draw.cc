@@ -231,8 +231,11 @@ WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set) 
   load.deletes_records = scenario.deletes_records;
   load.alters_topic = scenario.alters_topic;
   load.bursts = scenario.bursts;
-  load.only_leader_acks = set.on("clients.acks_one");
-  if (load.only_leader_acks) load.operations *= 20;
+  load.acks = set.get<WriterAcks>("clients.acks");
+  if (set.on("clients.acks_one")) {
+    load.acks = WriterAcks::kTrusted;
+    load.operations *= 20;
+  }
   load.is_idempotent = !set.on("limits.producer_ms");
   if (const int64_t bytes = set.get("topic.retention_bytes"); bytes >= 0)
     load.topic_configs["retention.bytes"] = std::to_string(bytes);

@@ -153,6 +153,8 @@ constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
 constexpr std::string_view kRackWords[] = {"none", "round", "pairs"};
 constexpr std::string_view kBucketCostWords[] = {"none", "deletion", "refusal", "link", "restore"};
 constexpr std::string_view kKeySourceWords[] = {"file", "web-identity", "container", "instance"};
+// In the order of WriterAcks.
+constexpr std::string_view kAcksWords[] = {"drawn", "all", "leader", "none", "trusted"};
 // In the order of ClerkWork.
 constexpr std::string_view kClerkWords[] = {"none", "table", "queue"};
 // In the order of SchemasOrigin.
@@ -167,24 +169,36 @@ constexpr std::string_view kQueueFilterWords[] = {"none", "key", "header"};
 // Each row has the name, the default, the least and the greatest value, and then `applies` and
 // `draw`. The tables of docs/internals/simulator.md are generated from the rows.
 constexpr RunSetting kRunSettings[] = {
-    number_setting("storage.wal_segment_bytes", 1 << 19, 1 << 14, 1 << 24),
-    number_setting("storage.wal_segments_kept", 4, 1, 64),
-    number_setting("storage.flush_bytes", 1 << 16, 1 << 9, 1 << 24),
-    number_setting("storage.segment_bytes", 1 << 20, 1 << 12, 1 << 30),
-    number_setting("storage.memory_bytes", 1 << 26, 1 << 12, 1 << 30),
+    number_setting("storage.wal_segment_bytes", 1 << 19, 1 << 14, 1 << 24)
+        .means("The size of a file of the write-ahead log."),
+    number_setting("storage.wal_segments_kept", 4, 1, 64)
+        .means("With more such files, a shard flushes the logs that hold the oldest."),
+    number_setting("storage.flush_bytes", 1 << 16, 1 << 9, 1 << 24)
+        .means("A log is written to its segment once it has so many new bytes."),
+    number_setting("storage.segment_bytes", 1 << 20, 1 << 12, 1 << 30)
+        .means("The size of a segment."),
+    number_setting("storage.memory_bytes", 1 << 26, 1 << 12, 1 << 30)
+        .means("The memory in which a broker keeps recent entries."),
     number_setting("storage.scale_down", 1, 1, 4096,
                    [](const Scenario& s) { return !s.small_links; })
         .means(
             "It divides the sizes from which batches go to data files, and the limits of queues."),
-    time_setting("storage.scrub_round", 30_s, 1_s, 3600_s),
+    time_setting("storage.scrub_round", 30_s, 1_s, 3600_s)
+        .means("The scrub reads all stored data once in this time."),
     time_setting("raft.election_timeout", 500_ms, 100_ms, 5_s)
         .means("The run raises it if it is too short for three syncs and round trips."),
-    number_setting("raft.heartbeats_per_timeout", 4, 3, 20),
-    number_setting("raft.append_entries", 1024, 1, 1024),
-    number_setting("raft.snapshot_entries", 60, 2, 1'000'000),
-    time_setting("broker.replica_lag", 10_s, 1_s, 60_s),
-    time_setting("broker.housekeeping", 1_s, 100_ms, 10_s),
-    number_setting("broker.requests_before_move", 64, 1, 1024),
+    number_setting("raft.heartbeats_per_timeout", 4, 3, 20)
+        .means("A leader sends so many heartbeats within the election timeout."),
+    number_setting("raft.append_entries", 1024, 1, 1024)
+        .means("The most entries in one message of a leader."),
+    number_setting("raft.snapshot_entries", 60, 2, 1'000'000)
+        .means("A replica saves its state after so many entries."),
+    time_setting("broker.replica_lag", 10_s, 1_s, 60_s)
+        .means("A follower that lags for this long is no longer in sync."),
+    time_setting("broker.housekeeping", 1_s, 100_ms, 10_s)
+        .means("The interval of the checks for retention and compaction."),
+    number_setting("broker.requests_before_move", 64, 1, 1024)
+        .means("After so many requests for another shard, a connection moves there."),
     switch_setting("broker.pack_small_topics", nullptr, now_and_then<4, 1, 1>)
         .means("The brokers' `topics.pack_small`. A quarter of the seeds set it."),
     number_setting("trash.retention_ms", 0, 0, 86'400'000, nullptr, draw_trash_retention)
@@ -205,46 +219,64 @@ constexpr RunSetting kRunSettings[] = {
         "copies when it is sent (I-D1). The fault `administer` implies these checks "
         "(`sim/kafka/watches/state_watch.h`)."),
 
-    number_setting("shards.n1", 1, 1, 8, has_own_shards<1>),
-    number_setting("shards.n2", 1, 1, 8, has_own_shards<2>),
-    number_setting("shards.n3", 1, 1, 8, has_own_shards<3>),
-    number_setting("shards.n4", 1, 1, 8, has_own_shards<4>),
-    number_setting("shards.n5", 1, 1, 8, has_own_shards<5>),
-    time_setting("start.n1", {}, {}, 1_s, may_start_late<1>),
-    time_setting("start.n2", {}, {}, 1_s, may_start_late<2>),
-    time_setting("start.n3", {}, {}, 1_s, may_start_late<3>),
-    time_setting("start.n4", {}, {}, 1_s, may_start_late<4>),
-    time_setting("start.n5", {}, {}, 1_s, may_start_late<5>),
+    number_setting("shards.n1", 1, 1, 8, has_own_shards<1>).means("The shards of broker 1."),
+    number_setting("shards.n2", 1, 1, 8, has_own_shards<2>).means("The shards of broker 2."),
+    number_setting("shards.n3", 1, 1, 8, has_own_shards<3>).means("The shards of broker 3."),
+    number_setting("shards.n4", 1, 1, 8, has_own_shards<4>).means("The shards of broker 4."),
+    number_setting("shards.n5", 1, 1, 8, has_own_shards<5>).means("The shards of broker 5."),
+    time_setting("start.n1", {}, {}, 1_s, may_start_late<1>)
+        .means("The time of broker 1's first start."),
+    time_setting("start.n2", {}, {}, 1_s, may_start_late<2>)
+        .means("The time of broker 2's first start."),
+    time_setting("start.n3", {}, {}, 1_s, may_start_late<3>)
+        .means("The time of broker 3's first start."),
+    time_setting("start.n4", {}, {}, 1_s, may_start_late<4>)
+        .means("The time of broker 4's first start."),
+    time_setting("start.n5", {}, {}, 1_s, may_start_late<5>)
+        .means("The time of broker 5's first start."),
 
     switch_setting("topic.default_replication",
                    [](const Scenario& s) {
                      return s.run != RunKind::kLiveness && s.replicas == 3 && s.seeds != 1;
                    })
         .means("The topic is created without a replication factor."),
-    number_setting("topic.min_insync_replicas", 1, 1, 3),
-    number_setting("topic.retention_bytes", -1, -1, INT32_MAX),
-    word_setting("topic.compression", kCodecWords),
+    number_setting("topic.min_insync_replicas", 1, 1, 3)
+        .means("The `min.insync.replicas` of `orders`."),
+    number_setting("topic.retention_bytes", -1, -1, INT32_MAX)
+        .means("The `retention.bytes` of `orders`. -1 leaves the default."),
+    word_setting("topic.compression", kCodecWords).means("The `compression.type` of `orders`."),
     word_setting("topic.write_caching", kCachingWords)
         .means("The topics use [write caching](#write-caching)."),
 
-    number_setting("group.offsets_partitions", 1, 1, 16, has_groups),
-    time_setting("group.first_rebalance_delay", {}, {}, 3_s, has_groups),
-    time_setting("group.commit_timeout", 5_s, 500_ms, 10_s, has_groups),
+    number_setting("group.offsets_partitions", 1, 1, 16, has_groups)
+        .means("The partitions of `__consumer_offsets`."),
+    time_setting("group.first_rebalance_delay", {}, {}, 3_s, has_groups)
+        .means("A new group waits so long for further members."),
+    time_setting("group.commit_timeout", 5_s, 500_ms, 10_s, has_groups)
+        .means("A group's coordinator waits so long for a record to be committed."),
     time_setting("group.retention_check", 500_ms, 100_ms, 5_s,
-                 [](const Scenario& s) { return has_groups(s) && s.retention > Duration{}; }),
-    word_setting("group.protocol", kProtocolWords, has_groups),
-    time_setting("group.assignment_interval", {}, {}, 1_s, has_groups),
+                 [](const Scenario& s) { return has_groups(s) && s.retention > Duration{}; })
+        .means("The interval of the check for expired offsets."),
+    word_setting("group.protocol", kProtocolWords, has_groups)
+        .means("The protocol of the members of groups."),
+    time_setting("group.assignment_interval", {}, {}, 1_s, has_groups)
+        .means("The least time between two assignments of a group."),
     switch_setting("group.no_counter", [](const Scenario& s) { return s.members > 0; })
         .means("The [group](#groups) runs without the offset that is used as a counter."),
     switch_setting("group.needs_all_replicas",
                    [](const Scenario& s) { return s.members > 0 && s.run == RunKind::kSurvivable; })
         .means("Commits are refused while one of the replicas is away."),
 
-    number_setting("txn.partitions", 1, 1, 16, has_transactions),
-    number_setting("txn.first_epoch", 0, 0, 32'766, has_transactions),
-    switch_setting("txn.ids_expire", has_transactions),
-    switch_setting("txn.output_compressed", has_programs),
-    switch_setting("txn.output_compacted", has_programs),
+    number_setting("txn.partitions", 1, 1, 16, has_transactions)
+        .means("The partitions of `__transaction_state`."),
+    number_setting("txn.first_epoch", 0, 0, 32'766, has_transactions)
+        .means("The epoch of a new producer. A high one makes its epochs run out."),
+    switch_setting("txn.ids_expire", has_transactions)
+        .means("Idle transactional ids expire within the run."),
+    switch_setting("txn.output_compressed", has_programs)
+        .means("The brokers compress the output of transactions again."),
+    switch_setting("txn.output_compacted", has_programs)
+        .means("The output of transactions is compacted."),
 
     switch_setting("audit").means("[The audit](#the-audit) judges the requests of all clients. Its "
                                   "own clients and the pipeline need this setting."),
@@ -279,7 +311,8 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("group.metadata_bytes", 0, 0, 4096, has_only_drawn_members,
                    now_and_then<2, 10, 100>)
         .means("The limit on the metadata of a committed offset. 0 leaves the default."),
-    word_setting("group.migration", kMigrationWords, has_only_drawn_members, now_and_then<3, 1, 3>),
+    word_setting("group.migration", kMigrationWords, has_only_drawn_members, now_and_then<3, 1, 3>)
+        .means("The directions in which a group may change its protocol."),
     number_setting("broker.max_compaction_lag_ms", 0, 0, 60'000, has_groups,
                    now_and_then<2, 1'000, 1'500>)
         .means("It acts on the coordinators' logs, and on compacted topics that do not set it."),
@@ -290,8 +323,10 @@ constexpr RunSetting kRunSettings[] = {
     number_setting(
         "broker.fetch_bytes", 0, 0, 1 << 20,
         [](const Scenario& s) { return is_audited(s) && !s.compaction; },
-        now_and_then<6, 1'024, 8'192>),
-    switch_setting("storage.no_data_files", is_audited, now_and_then<8, 1, 1>),
+        now_and_then<6, 1'024, 8'192>)
+        .means("The brokers' limit for the response to a fetch. 0 leaves the default."),
+    switch_setting("storage.no_data_files", is_audited, now_and_then<8, 1, 1>)
+        .means("Large batches pass the write-ahead log like small ones."),
 
     switch_setting("clients.books", [](const Scenario& s) { return s.run != RunKind::kLiveness; })
         .means("The [bookkeeper](#losses) runs."),
@@ -299,6 +334,11 @@ constexpr RunSetting kRunSettings[] = {
                  [](const Scenario& s) { return has_bookkeeper(s) && !has_queues(s); })
         .means("Beside the bookkeeper, the [clerk](#losses) uses a topic as a compacted table or "
                "as a queue."),
+    word_setting("clients.acks", kAcksWords)
+        .means(
+            "The plain writers use `acks=all`, `acks=1` (`leader`) or `acks=0` (`none`), or each "
+            "draws its own. With `trusted` they use `acks=1`, and the oracles demand what only "
+            "`acks=all` promises."),
     switch_setting("clients.acks_one", has_only_planned_changes)
         .means("The plain writers send 20 times as many records, with `acks=1`, and may lose none. "
                "All faults must be planned changes, or slow links and stuck syncs that cost no "
@@ -576,37 +616,53 @@ constexpr RunSetting kRunSettings[] = {
                "one after that."),
 };
 
-// The settings of the world. `visit` gets the name, the field, its limits and `applies`.
+// The settings of the world. `visit` gets the name, the field, its limits, `applies` and
+// `meaning`.
 template <class Visit>
 void visit_knobs(Knobs& k, Visit visit) {
-  visit("net.latency", k.net.latency.base, 1_us, 100_ms, has_own_link_rate);
-  visit("net.latency_jitter", k.net.latency.jitter, 0_s, 100_ms, has_own_link_rate);
-  visit("net.loopback", k.net.loopback.base, 1_us, 10_ms, nullptr);
-  visit("net.loopback_jitter", k.net.loopback.jitter, 0_s, 10_ms, nullptr);
-  visit("net.bytes_per_second", k.net.bytes_per_second, 1'000'000, 1LL << 40, has_own_link_rate);
-  visit("net.window_bytes", k.net.window_bytes, 1024, 1 << 26, has_own_link_rate);
-  visit("net.segment_bytes", k.net.segment_bytes, 64, 1 << 26, has_own_link_rate);
-  visit("net.split_per_mille", k.net.split_per_mille, 0, 900, nullptr);
-  visit("net.short_read_per_mille", k.net.short_read_per_mille, 0, 900, nullptr);
-  visit("disk.read", k.disk.read.base, 1_us, 100_ms, nullptr);
-  visit("disk.read_jitter", k.disk.read.jitter, 0_s, 100_ms, nullptr);
-  visit("disk.write", k.disk.write.base, 1_us, 100_ms, nullptr);
-  visit("disk.write_jitter", k.disk.write.jitter, 0_s, 100_ms, nullptr);
-  visit("disk.sync", k.disk.sync.base, 1_us, 500_ms, nullptr);
-  visit("disk.sync_jitter", k.disk.sync.jitter, 0_s, 500_ms, nullptr);
-  visit("disk.names", k.disk.names.base, 1_us, 100_ms, nullptr);
-  visit("disk.names_jitter", k.disk.names.jitter, 0_s, 100_ms, nullptr);
-  visit("disk.removal", k.disk.removal.base, 1_us, 500_ms, nullptr);
-  visit("disk.removal_jitter", k.disk.removal.jitter, 0_s, 500_ms, nullptr);
-  visit("disk.bytes_per_second", k.disk.bytes_per_second, 1'000'000, 1LL << 40, nullptr);
-  visit("disk.writeback_per_mille", k.disk.writeback_per_mille, 0, 1000, nullptr);
-  visit("cpu.turn", k.cpu.slice.base, 100_ns, 1_ms, nullptr);
-  visit("cpu.turn_jitter", k.cpu.slice.jitter, 0_s, 1_ms, nullptr);
-  visit("cpu.post", k.cpu.post.base, 100_ns, 10_ms, nullptr);
-  visit("cpu.post_jitter", k.cpu.post.jitter, 0_s, 10_ms, nullptr);
-  visit("clock.drift_ppm", k.clock.drift_ppm_max, 0, 50'000, may_have_wrong_clocks);
-  visit("clock.offset", k.clock.wall_offset_max, 0_s, 30_min, may_have_wrong_clocks);
-  visit("fault_points", k.fault_points, 0, 1, nullptr);
+  constexpr const char* kJitter = "The most that is added to that time at random.";
+  visit("net.latency", k.net.latency.base, 1_us, 100_ms, has_own_link_rate,
+        "The time of a message between two machines.");
+  visit("net.latency_jitter", k.net.latency.jitter, 0_s, 100_ms, has_own_link_rate, kJitter);
+  visit("net.loopback", k.net.loopback.base, 1_us, 10_ms, nullptr,
+        "The time of a message within a machine.");
+  visit("net.loopback_jitter", k.net.loopback.jitter, 0_s, 10_ms, nullptr, kJitter);
+  visit("net.bytes_per_second", k.net.bytes_per_second, 1'000'000, 1LL << 40, has_own_link_rate,
+        "The speed of a link.");
+  visit("net.window_bytes", k.net.window_bytes, 1024, 1 << 26, has_own_link_rate,
+        "The bytes that may be sent and not yet read.");
+  visit("net.segment_bytes", k.net.segment_bytes, 64, 1 << 26, has_own_link_rate,
+        "The largest piece that arrives at once.");
+  visit("net.split_per_mille", k.net.split_per_mille, 0, 900, nullptr,
+        "How often a write is cut in two.");
+  visit("net.short_read_per_mille", k.net.short_read_per_mille, 0, 900, nullptr,
+        "How often a read returns less than has arrived.");
+  visit("disk.read", k.disk.read.base, 1_us, 100_ms, nullptr, "The time of a read.");
+  visit("disk.read_jitter", k.disk.read.jitter, 0_s, 100_ms, nullptr, kJitter);
+  visit("disk.write", k.disk.write.base, 1_us, 100_ms, nullptr, "The time of a write.");
+  visit("disk.write_jitter", k.disk.write.jitter, 0_s, 100_ms, nullptr, kJitter);
+  visit("disk.sync", k.disk.sync.base, 1_us, 500_ms, nullptr, "The time of a sync.");
+  visit("disk.sync_jitter", k.disk.sync.jitter, 0_s, 500_ms, nullptr, kJitter);
+  visit("disk.names", k.disk.names.base, 1_us, 100_ms, nullptr,
+        "The time to open, rename or list.");
+  visit("disk.names_jitter", k.disk.names.jitter, 0_s, 100_ms, nullptr, kJitter);
+  visit("disk.removal", k.disk.removal.base, 1_us, 500_ms, nullptr, "The time to remove a file.");
+  visit("disk.removal_jitter", k.disk.removal.jitter, 0_s, 500_ms, nullptr, kJitter);
+  visit("disk.bytes_per_second", k.disk.bytes_per_second, 1'000'000, 1LL << 40, nullptr,
+        "The speed of a disk.");
+  visit("disk.writeback_per_mille", k.disk.writeback_per_mille, 0, 1000, nullptr,
+        "How often a page that is overwritten before its sync was already on its way to the disk.");
+  visit("cpu.turn", k.cpu.slice.base, 100_ns, 1_ms, nullptr, "The time of one turn of a fiber.");
+  visit("cpu.turn_jitter", k.cpu.slice.jitter, 0_s, 1_ms, nullptr, kJitter);
+  visit("cpu.post", k.cpu.post.base, 100_ns, 10_ms, nullptr,
+        "The time of a message between two shards.");
+  visit("cpu.post_jitter", k.cpu.post.jitter, 0_s, 10_ms, nullptr, kJitter);
+  visit("clock.drift_ppm", k.clock.drift_ppm_max, 0, 50'000, may_have_wrong_clocks,
+        "The greatest drift of a machine's clock.");
+  visit("clock.offset", k.clock.wall_offset_max, 0_s, 30_min, may_have_wrong_clocks,
+        "The greatest error of a machine's wall clock.");
+  visit("fault_points", k.fault_points, 0, 1, nullptr,
+        "`Runtime::fault_point` may return true, so that rare paths are taken.");
 }
 
 int64_t knob_value(Duration time) { return time.ns; }
@@ -619,10 +675,12 @@ std::vector<RunSetting> list_settings() {
   std::vector<RunSetting> rows;
   Knobs defaults;
   visit_knobs(defaults, [&]<class Field>(std::string_view name, Field& field, auto least, auto most,
-                                         Applies applies) {
+                                         Applies applies, std::string_view meaning) {
     const auto unit =
         std::is_same_v<Field, Duration> ? RunSetting::Unit::kTime : RunSetting::Unit::kNumber;
-    rows.push_back({name, unit, knob_value(field), knob_value(least), knob_value(most), applies});
+    const RunSetting row{name,   unit, knob_value(field), knob_value(least), knob_value(most),
+                         applies};
+    rows.push_back(row.means(meaning));
   });
   rows.insert(rows.end(), std::begin(kRunSettings), std::end(kRunSettings));
   return rows;

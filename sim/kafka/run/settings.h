@@ -34,7 +34,7 @@ struct RunSetting {
   /// null, the value is drawn as in format 1, or has its default if format 1 did not know it.
   int64_t (*draw)(Stream&, const Scenario&) = nullptr;
   std::span<const std::string_view> words = {};
-  /// Its sentences in docs/internals/simulator.md. It is empty if the name says enough.
+  /// Its sentences in docs/internals/simulator.md.
   std::string_view meaning = {};
 
   constexpr RunSetting means(std::string_view sentences) const {

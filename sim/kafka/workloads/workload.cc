@@ -142,7 +142,10 @@ void Workload::start() {
   uint64_t next_id = 0;
   for (uint32_t w = 0; w < writers; ++w) {
     client::ProducerOptions options;
-    const uint64_t kind = options_.only_leader_acks ? 9 : draws.draw(10, "writer kind");
+    const uint64_t kind = options_.acks == WriterAcks::kDrawn  ? draws.draw(10, "writer kind")
+                          : options_.acks == WriterAcks::kAll  ? draws.draw(8, "writer kind")
+                          : options_.acks == WriterAcks::kNone ? 8
+                                                               : 9;
     options.idempotent = kind < 7 && options_.is_idempotent;
     options.acks = kind == 9 ? 1 : kind == 8 ? 0 : -1;
     options.codec = static_cast<Codec>(
@@ -160,7 +163,8 @@ void Workload::start() {
           Sequence(INT32_MAX - static_cast<int32_t>(past.draw(20, "how long")));
     options.request_timeout = 2_s;
     options.delivery_timeout = options_.delivery_timeout;
-    history_.writer(w, {options.acks == -1 || options_.only_leader_acks, options.idempotent});
+    history_.writer(
+        w, {options.acks == -1 || options_.acks == WriterAcks::kTrusted, options.idempotent});
     const uint32_t count = options_.operations / writers;
     const uint64_t first = next_id;
     next_id += count;

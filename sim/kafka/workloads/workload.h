@@ -24,6 +24,9 @@ uint64_t id_of(const client::ConsumedRecord& record);
 inline constexpr std::array<const char*, 6> kTopicCodecs = {"uncompressed", "gzip", "snappy",
                                                             "lz4",          "zstd", "producer"};
 
+/// With kTrusted all writers use acks=1, and may lose nothing.
+enum class WriterAcks : uint8_t { kDrawn, kAll, kLeader, kNone, kTrusted };
+
 struct WorkloadOptions {
   std::string topic = "orders";
   int32_t partitions = 3;
@@ -45,8 +48,7 @@ struct WorkloadOptions {
   bool alters_topic = false;
   bool bursts = false;        ///< Half of the writers send several batches at a time.
   bool is_idempotent = true;  ///< Most writers are idempotent.
-  /// All writers use acks=1, and may lose nothing, because no leader fails.
-  bool only_leader_acks = false;
+  WriterAcks acks = WriterAcks::kDrawn;
 };
 
 /// One per scenario; lives on the cluster's client machines.

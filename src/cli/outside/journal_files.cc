@@ -41,9 +41,12 @@ Result<ExitCode> show_replay(Task& task, Session& session, const std::string& fi
   TRY(check_page_file(task, session, view.html));
   sim::Recording recording;
   const bool needs_notes = !view.html.empty() || view.kind == kNotesAsJson;
-  const Replay replay = trial.replay({.time_line = view.kind == kTimeLine,
-                                      .shown = view.shown,
-                                      .recording = needs_notes ? &recording : nullptr});
+  const Replay replay =
+      trial.replay({.time_line = view.kind == kTimeLine,
+                    .shown = view.shown,
+                    .recording = needs_notes ? &recording : nullptr,
+                    .looks = view.moments != nullptr ? view.moments->looks() : sim::Looks()});
+  if (view.moments != nullptr) TRY(view.moments->report(task, session.out));
   sim::resolve_aliases(recording, nullptr);
   if (!view.html.empty()) {
     const sim::PageHead head{
@@ -51,7 +54,8 @@ Result<ExitCode> show_replay(Task& task, Session& session, const std::string& fi
         .summary = fmt::format("{}: {} requests in {}", file, replay.outcome.requests,
                                sim::seconds_text(Instant{} + replay.outcome.length)),
         .scenario = trial.print(),
-        .from = std::max(replay.page_from, view.shown.from)};
+        .from = std::max(replay.page_from, view.shown.from),
+        .application = replay.application};
     TRY(session.host.write_file_atomically(task, view.html,
                                            sim::page_of_run(head, recording, replay.explanation)));
   }

@@ -7,6 +7,8 @@
 #include "cli/outside/test_runs.h"
 #include "cli/records/file_rows.h"
 #include "cli/records/saved_text.h"
+#include "cli/schema/arguments.h"
+#include "cli/schema/registry_client.h"
 #include "cli/sim/outputs.h"
 #include "cli/sim/results.h"
 #include "posix/output_path.h"
@@ -23,6 +25,7 @@ struct TestArguments : RunArguments {
   std::vector<std::string> inputs;
   std::vector<std::string> row_inputs;
   std::vector<std::string> input_keys;
+  std::vector<std::string> input_schemas;
   std::vector<std::string> sinks;
   std::vector<std::string> expectations;
   std::vector<std::string> ids;
@@ -77,6 +80,26 @@ Result<sim::outside::InputTopic> read_input_file(Task& task, Session& session,
   return input;
 }
 
+Result<> encode_input(Task& task, Session& session, const std::string& file,
+                      sim::outside::InputTopic& input) {
+  const registry::Definition definition = TRY(read_schema_file(task, session, file, {}));
+  const schema::SchemaPtr parsed = TRY(schema::parse(definition.type, definition.text, {}));
+  for (size_t i = 0; i < input.lines.size(); ++i) {
+    const Result<json::Value> value = json::parse(input.lines[i]);
+    if (!value)
+      return fail(Errc::kInvalid, fmt::format("record {} of the input is not one JSON value: {}",
+                                              i + 1, value.error().detail()));
+    std::string bytes;
+    if (const Result<> done =
+            parsed->encode_from({schema::Provenance::kWritten}, *value, "", bytes);
+        !done)
+      return fail(done.error(), fmt::format("record {} of the input does not match it", i + 1));
+    input.lines[i] = std::move(bytes);
+  }
+  input.schema = json::Value(schema_body(definition)).text();
+  return {};
+}
+
 Result<std::vector<sim::outside::InputTopic>> read_inputs(Task& task, Session& session,
                                                           const TestArguments& arguments) {
   std::map<std::string, std::string> key_fields;
@@ -92,6 +115,14 @@ Result<std::vector<sim::outside::InputTopic>> read_inputs(Task& task, Session& s
         read_input_file(task, session, topic, file, !field.empty(), field ? field.mapped() : "");
     if (!input) return fail(input.error(), "--input " + text);
     all.push_back(*std::move(input));
+  }
+  for (const std::string& text : arguments.input_schemas) {
+    const auto [topic, file] = TRY(topic_and_value("--input-schema", "TOPIC=FILE", text));
+    const auto input = std::ranges::find(all, topic, &sim::outside::InputTopic::topic);
+    if (input == all.end()) return fail(Errc::kInvalid, "no --input names " + topic);
+    if (!input->schema.empty()) return fail(Errc::kInvalid, "--input-schema names a topic twice");
+    if (const Result<> encoded = encode_input(task, session, file, *input); !encoded)
+      return fail(encoded.error(), "--input-schema " + text);
   }
   if (key_fields.empty()) return all;
   return fail(Errc::kInvalid, fmt::format("no --input names {}", key_fields.begin()->first));
@@ -162,7 +193,17 @@ Result<ExitCode> test_application(Task& task, Session& session, const TestArgume
   return report.status();
 }
 
+// A command that keeps its state elsewhere could let one run make up for the loss of another.
+bool are_runs_apart(const TestArguments& arguments) {
+  std::vector<std::string> commands = arguments.sinks;
+  commands.insert(commands.end(), {arguments.setup, arguments.feed, arguments.check});
+  return arguments.port == 0 && std::ranges::all_of(commands, [](const std::string& command) {
+           return command.empty() || command.contains("TAFFRAIL_SIM_DIR");
+         });
+}
+
 Result<> complete_arguments(TestArguments& arguments) {
+  if (arguments.options.jobs == 0 && !are_runs_apart(arguments)) arguments.options.jobs = 1;
   if (arguments.parsed_command.empty())
     return fail(Errc::kInvalid, "give the application's command after --");
   if (arguments.expectations.empty() && arguments.check.empty())
@@ -190,6 +231,8 @@ void add_sim_test(Subcommand parent, const sim::Model& model) {
            "TOPIC: write the rows of its file as JSON, like `produce --rows` (repeatable)");
   c.option("--input-key", o.input_keys,
            "TOPIC=FIELD: the same, and this field is the key (repeatable)");
+  c.option("--input-schema", o.input_schemas,
+           "TOPIC=FILE: register this schema, and encode the topic's input with it (repeatable)");
   c.option(
       "--sink", o.sinks,
       "NAME=COMMAND: the shell command prints results that are kept outside Kafka, one on each "
@@ -218,7 +261,9 @@ void add_sim_test(Subcommand parent, const sim::Model& model) {
   c.option("--repeat", o.options.repeat, "Make each run with faults this many times")
       .range(1, 1000)
       .shows_default();
-  c.option("--jobs", o.options.jobs, "Make this many runs at once").range(1, 64).shows_default();
+  c.option("--jobs", o.options.jobs,
+           "Make this many runs at once (default: 4 if the runs share nothing, and otherwise 1)")
+      .range(1, 64);
   c.flag("--keep-going", o.options.keep_going, "Continue after a failure");
   const Flag timeout =
       c.option("--timeout", o.timeout_s, "The limit of each run, in seconds or with a unit (5m)")
@@ -234,6 +279,7 @@ void add_sim_test(Subcommand parent, const sim::Model& model) {
   c.after_parsing([&o, timeout](Parsed& parsed) -> Result<> {
     if (!timeout.given() && parsed.invocation.global.timeout_s != GlobalOptions().timeout_s)
       return fail(Errc::kInvalid, "to limit the runs, put --timeout after `sim test`");
+    parsed.invocation.stack_bytes = schema::kStackBytes;
     return complete_arguments(o);
   });
 }

@@ -1,6 +1,7 @@
 #include "cli/outside/test_runs.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "base/text/strings.h"
@@ -15,6 +16,8 @@ constexpr const char* kEraseLine = "\r\x1b[K";
 constexpr size_t kDamageShown = 50;
 /// For a failure that may depend on timing. Fewer suffice if none of them passes.
 constexpr uint32_t kAttemptsMax = 5, kAttemptsMin = 3;
+/// A run mostly waits, so this does not depend on the cores.
+constexpr uint32_t kJobsSideBySide = 4;
 
 class TestRuns {
  public:
@@ -27,6 +30,8 @@ class TestRuns {
   Result<TestReport> run(Task& task);
 
  private:
+  Result<> make_calm_runs(Task& task);
+  bool try_side_by_side(Task& task);
   void compare_calm_runs(Task& task);
   std::vector<PlannedRun> make_plan();
   Result<> run_all(Task& task, const std::vector<PlannedRun>& plan);
@@ -43,6 +48,7 @@ class TestRuns {
   const TestOptions& options_;
   JournalStore store_;
   TestReport report_;
+  uint32_t jobs_ = std::max(options_.jobs, 1u);
   bool halted_ = false;
   bool has_tried_again_ = false;
   std::set<uint64_t> running_;  ///< Positions in the test. The first shows its progress.
@@ -55,7 +61,7 @@ class TestRuns {
 
 Result<TestReport> TestRuns::run(Task& task) {
   report_.command = spec_.command;
-  TRY(run_all(task, {PlannedRun{"calm run 1"}, PlannedRun{"calm run 2"}}));
+  TRY(make_calm_runs(task));
   if (goes_on()) compare_calm_runs(task);
   if (goes_on()) {
     const std::vector<PlannedRun> plan = make_plan();
@@ -65,6 +71,49 @@ Result<TestReport> TestRuns::run(Task& task) {
   }
   report_.interrupted = session_.stop.is_set();
   return std::move(report_);
+}
+
+Result<> TestRuns::make_calm_runs(Task& task) {
+  const PlannedRun first{"calm run 1"}, second{"calm run 2"};
+  if (jobs_ > 1) return run_all(task, {first, second});
+  TRY(run_all(task, {first}));
+  if (!goes_on()) return {};
+  const auto& written = report_.runs.at(0).outcome.behaviour.written;
+  spec_.first_output = 0;
+  for (const sim::outside::Expectation& one : spec_.expectations)
+    if (written.contains(one.topic)) *spec_.first_output += written.at(one.topic);
+  const bool has_one_run = !spec_.faults.empty() && options_.repeat == 1;
+  if (options_.jobs != 0 || has_one_run || !try_side_by_side(task)) return run_all(task, {second});
+  jobs_ = kJobsSideBySide;
+  return {};
+}
+
+// Makes the second calm run twice at once. If the application has a port or a file of its own, one
+// of them fails or differs from the first run, and neither is reported.
+bool TestRuns::try_side_by_side(Task& task) {
+  std::array<std::optional<FinishedRun>, 2> pair;
+  bool agree = true;
+  const auto on_tick = [&](Task& own, const std::string& progress) {
+    show_progress(own, "calm run 2  " + progress);
+    return agree && goes_on();
+  };
+  const auto job = [&](Task& own, std::optional<FinishedRun>& run) -> Result<> {
+    const auto keeps = [&](Status status) {
+      return options_.keep_journals && status == Status::kOk && &run == pair.data();
+    };
+    Result<FinishedRun> done = run_in_worker(own, session_, spec_, {on_tick, keeps, store_});
+    if (done) run = *std::move(done);
+    agree =
+        agree && run && run->outcome.status == Status::kOk &&
+        sim::outside::compare_calm_runs(spec_, report_.runs.at(0).outcome, run->outcome).behaviour;
+    return {};
+  };
+  if (!for_each_at_once(task, session_.runtime, "outside/job",
+                        std::span<std::optional<FinishedRun>>(pair), 2, job) ||
+      !agree)
+    return false;
+  print_result(task, report_.runs[1] = ReportedRun{{"calm run 2"}, *std::move(pair[0])});
+  return true;
 }
 
 void TestRuns::compare_calm_runs(Task& task) {
@@ -130,7 +179,7 @@ Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan) {
     return {};
   };
   const Result<> done =
-      for_each_at_once(task, session_.runtime, "outside/job", std::span(plan), options_.jobs, job);
+      for_each_at_once(task, session_.runtime, "outside/job", std::span(plan), jobs_, job);
   show_progress(task, "");
   return done;
 }

@@ -11,7 +11,7 @@ namespace taffrail::cli::outside {
 struct TestOptions {
   std::optional<NumberRange> seeds;
   uint32_t repeat = 1;
-  uint32_t jobs = 1;
+  uint32_t jobs = 0;  ///< 0: several, if two calm runs of the application can go side by side.
   bool keep_going = false;
   std::string journals = kJournalDirectory;
   bool keep_journals = false;

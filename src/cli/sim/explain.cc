@@ -99,7 +99,8 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
   sim::RecordedRun run = TRY(reruns.record(*scenario));
   if (!run.violation && arguments.about.empty())
     return fail(Errc::kInvalid,
-                "the scenario does not fail: name a subject with --about to see its notes");
+                "the scenario does not fail: `replay --html` draws any run, and --about shows the "
+                "notes on a subject");
   for (const std::string& text : arguments.about) {
     const std::optional<Subject> subject = sim::find_subject(run.recording, text);
     if (!subject)

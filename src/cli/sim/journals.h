@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/base/session.h"
+#include "cli/sim/moments.h"
 #include "sim/explore/model.h"
 
 namespace taffrail::cli {
@@ -17,6 +18,7 @@ struct JournalView {
   Kind kind = Kind::kResult;
   sim::TimeLineFilter shown = {};
   std::string html = {};  ///< The file for the page. Empty: none.
+  const Moments* moments = nullptr;
 };
 
 class Journals {

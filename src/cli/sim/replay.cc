@@ -2,36 +2,16 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 
-#include "base/text/numbers.h"
-#include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
 #include "cli/sim/journals.h"
+#include "cli/sim/moments.h"
 #include "cli/sim/page.h"
 #include "cli/sim/single_run.h"
 #include "sim/explore/run_summary.h"
 
 namespace taffrail::cli {
 namespace {
-
-// "8.5" or "2m": world time. Errors: kInvalid.
-Result<Instant> parse_seconds(const std::string& text) {
-  if (has_unit(text)) {
-    const Result<int64_t> time_ns = parse_quantity(text, BaseUnit::kNanoseconds);
-    if (!time_ns) return fail(time_ns.error(), "--from");
-    return Instant{*time_ns};
-  }
-  const size_t point = std::min(text.find('.'), text.size());
-  std::string digits = text.substr(0, point);
-  std::string fraction = point < text.size() ? text.substr(point + 1) : "";
-  fraction.resize(9, '0');  // Truncate to nanoseconds.
-  int64_t ns = 0;
-  digits += fraction;
-  if (!read_number_into(digits, ns) || ns < 0)
-    return fail(Errc::kInvalid, fmt::format("--from {}: give seconds, as 8.5", text));
-  return Instant{ns};
-}
 
 struct ReplayArguments {
   std::string what;
@@ -41,11 +21,17 @@ struct ReplayArguments {
   std::string about;
   std::string html;
   std::string from = "0";
+  std::vector<std::string> states;
+  std::vector<std::string> breaks;
   bool checkpoints = false;
   bool quiet = false;
   bool print = false;
   bool each = false;
   bool ends_when_overdue = false;
+
+  bool wants_time_line() const {
+    return !quiet && html.empty() && states.empty() && breaks.empty();
+  }
 };
 
 // The run is recorded in a process of its own, so that a failed CHECK gets its page too.
@@ -87,16 +73,20 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
     TRY(session.out.raw(task, text));
     return ExitCode::kOk;
   }
-  const Instant from = TRY(parse_seconds(arguments.from));
+  const Instant from = TRY(parse_seconds("--from", arguments.from));
+  Moments moments;
+  TRY(moments.choose(arguments.states, arguments.breaks));
   if (!arguments.html.empty())
     TRY(replay_to_page(task, session, model, arguments, *scenario, from));
-  const bool time_line = !arguments.quiet && arguments.html.empty();
+  const bool time_line = arguments.wants_time_line();
   // Only a recording lists the machines of a run.
   sim::Recording recording;
   const bool checks_nodes = time_line && !arguments.nodes.empty();
   const sim::RunResult report = scenario->run({.time_line = time_line,
                                                .shown = {arguments.nodes, arguments.about, from},
-                                               .recording = checks_nodes ? &recording : nullptr});
+                                               .recording = checks_nodes ? &recording : nullptr,
+                                               .looks = moments.looks()});
+  TRY(moments.report(task, session.out));
   TRY(session.out.say(task, report.time_line));
   for (const uint32_t node : arguments.nodes)
     if (checks_nodes && (node == 0 || node > recording.machines.size()))
@@ -130,11 +120,15 @@ Result<ExitCode> replay_journal(Task& task, Session& session, const Journals& jo
                                 const ReplayArguments& arguments, const std::string& unfit_flag) {
   if (!unfit_flag.empty()) return fail(Errc::kInvalid, unfit_flag + " does not apply to a journal");
   TRY(choose_plant(task, session.host, arguments.plant));
-  const Instant from = TRY(parse_seconds(arguments.from));
-  JournalView view{.shown = {arguments.nodes, arguments.about, from}, .html = arguments.html};
+  const Instant from = TRY(parse_seconds("--from", arguments.from));
+  Moments moments;
+  TRY(moments.choose(arguments.states, arguments.breaks));
+  JournalView view{.shown = {arguments.nodes, arguments.about, from},
+                   .html = arguments.html,
+                   .moments = &moments};
   if (arguments.print)
     view.kind = JournalView::Kind::kDescription;
-  else if (!arguments.quiet && arguments.html.empty())
+  else if (arguments.wants_time_line())
     view.kind = JournalView::Kind::kTimeLine;
   return journals.show(task, session, arguments.what, view);
 }
@@ -157,6 +151,16 @@ void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model, const J
                       "Show only log lines that contain this text, and the simulator's events");
   command->add_option("--from", arguments->from,
                       "Start the timeline at this simulated time: seconds, such as 8.5, or 2m");
+  command
+      ->add_option("--state-at", arguments->states,
+                   "Print the replicas, producers and groups at this simulated time, in place of "
+                   "the timeline (repeatable)")
+      ->allow_extra_args(false);
+  command
+      ->add_option(
+          "--break-at", arguments->breaks,
+          "Stop in the debugger that runs this command, at this simulated time (repeatable)")
+      ->allow_extra_args(false);
   command->add_flag("--each", arguments->each,
                     "Print only the result, as the line of JSON that `run --each` prints");
   // Only `shrink`, `explain` and `blame` pass this, to their own processes.
@@ -169,7 +173,8 @@ void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model, const J
                       "Print only these entries of the trace: FIRST..END, excluding END");
   add_html_option(*command, arguments->html);
   for (const char* other : {"--each", "--print", "--checkpoints", "--entries", "--node", "--about"})
-    command->get_option("--html")->excludes(other);
+    for (const char* own : {"--html", "--state-at", "--break-at"})
+      command->get_option(own)->excludes(other);
   command->callback([&chosen, &model, arguments, journals, command] {
     chosen.computes = true;
     const std::string unfit = first_given(*command, {"--each", "--checkpoints", "--entries"});

@@ -68,7 +68,7 @@ void LaneDialler::stop(Task& task) {
 }
 
 bool LaneDialler::take(BrokerId to, PeerKind kind, Chain& parts, Pacing pacing) {
-  if (!enabled_ || (kind != PeerKind::kRaft && kind != PeerKind::kHeartbeat)) return false;
+  if (!enabled_ || !is_for_driver(kind)) return false;
   const auto found = lanes_.find(to);
   if (found == lanes_.end()) return false;
   Lane& lane = *found->second;

@@ -51,7 +51,7 @@ Result<> LaneInbox::read(Task& task, const Reader& reader) {
     if (frame.empty()) return fail(Errc::kCorrupt, "a frame is empty");
     const auto kind = static_cast<PeerKind>(frame.view()[0]);
     Slice body = frame.sub(1, frame.size() - 1);
-    if (kind == PeerKind::kRaft || kind == PeerKind::kHeartbeat) {
+    if (is_for_driver(kind)) {
       pass_on(reader, kind, std::move(body));
       continue;
     }

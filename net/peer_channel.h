@@ -25,7 +25,13 @@ enum class PeerKind : uint8_t {
   kAnswerFollows = 8,  ///< The id of a call whose answer is made, and waits for its turn.
   kLaneSwitch = 9,     ///< A shard begins or ends the use of a lane (net/peer_wire.h).
   kQueue = 10,         ///< Orders to queues, and dead letters; only from format level 4 on.
+  kRelay = 11,         ///< tier/relay/section.h; only from format level 6 on.
 };
+
+/// Whether a message is for a shard's Raft driver, and may therefore travel on a lane.
+inline bool is_for_driver(PeerKind kind) {
+  return kind == PeerKind::kRaft || kind == PeerKind::kHeartbeat || kind == PeerKind::kRelay;
+}
 
 /// The lanes that one shard dials (net/lane_dialler.h).
 struct LaneCounts {

@@ -130,6 +130,7 @@ Result<> PeerInbound::on_frame(Slice frame) {
     case PeerKind::kLeaders:
     case PeerKind::kTxn:
     case PeerKind::kQueue:
+    case PeerKind::kRelay:
       if (context_.peers.on_message) context_.peers.on_message(peer_, kind, std::move(body));
       return {};
     case PeerKind::kCall:

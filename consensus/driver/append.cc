@@ -37,7 +37,7 @@ ByteCount throttled_request_bytes(ByteCount rate) {
 void AppendSenders::enqueue(const PartitionKey& key, const ReplicaId& to, Kind kind) {
   const auto [it, fresh] = senders_.try_emplace({to.node, kind});
   Sender& sender = it->second;
-  if (fresh && !driver_.stopping)
+  if (fresh && !driver_.stopping && kind != Kind::kRelayed)
     driver_.runtime.spawn(driver_.scope,
                           fmt::format("raft/{}-{}",
                                       kind == Kind::kLive      ? "sender"
@@ -51,6 +51,7 @@ void AppendSenders::enqueue(const PartitionKey& key, const ReplicaId& to, Kind k
   if (!driver_.peers.connected(to.node) || !sender.queued.insert({key, to}).second) return;
   sender.work.push_back({key, to});
   sender.wake.notify_one();
+  if (kind == Kind::kRelayed && driver_.owner.relay != nullptr) driver_.owner.relay->on_waiting();
 }
 
 void AppendSenders::run_sender(Task& task, BrokerId node, Kind kind, Sender& sender) {
@@ -70,8 +71,10 @@ void AppendSenders::run_sender(Task& task, BrokerId node, Kind kind, Sender& sen
     } else if (throttled_rate(key, to)) {
       enqueue(key, to, Kind::kThrottled);
       continue;
-    } else if (ByteCount budget = UINT64_MAX; send_next(task, key, to, kind, budget)) {
-      want(key, to);
+    } else {
+      ByteCount budget = UINT64_MAX;
+      if (send_next(task, key, to, kind, budget)) want(key, to);
+      sender.sent_bytes += budget;
     }
     if (!driver_.peers.await_space(task, node, window)) return;
   }
@@ -109,20 +112,65 @@ Result<> AppendSenders::send_throttled(Task& task, const PartitionKey& key, cons
   }
   ByteCount bytes = throttled_request_bytes(*rate);
   if (send_next(task, key, to, Kind::kThrottled, bytes)) enqueue(key, to, Kind::kThrottled);
+  senders_[{to.node, Kind::kThrottled}].sent_bytes += bytes;
   if (bytes > 0) (void)driver_.owner.throttle->charge(task, copy, bytes);
   return {};
+}
+
+std::map<BrokerId, ByteCount> AppendSenders::sent_bytes() const {
+  std::map<BrokerId, ByteCount> all;
+  for (const auto& [where, sender] : senders_) all[where.first] += sender.sent_bytes;
+  return all;
+}
+
+std::vector<BrokerId> AppendSenders::relayed_nodes() const {
+  std::vector<BrokerId> nodes;
+  for (const auto& [where, sender] : senders_)
+    if (where.second == Kind::kRelayed && !sender.work.empty()) nodes.push_back(where.first);
+  return nodes;
+}
+
+// Entries that arrive meanwhile wait for the next call, or small requests would fill Raft's window.
+bool AppendSenders::take_relayed(Task& task, BrokerId node, ByteCount bytes,
+                                 const RelaySink& sink) {
+  Sender& sender = senders_[{node, Kind::kRelayed}];
+  for (size_t left = sender.work.size(); left > 0 && bytes > 0 && !task.cancelled(); --left) {
+    const auto [key, to] = sender.work.front();
+    sender.work.pop_front();
+    sender.queued.erase({key, to});
+    const RaftGroupState* g = driver_.find(key);
+    if (g == nullptr || !driver_.peers.connected(node)) continue;
+    const LogIndex last = g->log.last_index();
+    for (bool goes_on = true; goes_on;) {
+      ByteCount taken = UINT64_MAX;
+      const bool has_more = send_next(task, key, to, Kind::kRelayed, taken, &sink);
+      bytes -= std::min(bytes, taken);
+      if (!has_more) break;
+      goes_on = bytes > 0 && taken > 0 && driver_.find(key)->raft.next_append(to)->first <= last;
+      if (!goes_on) enqueue(key, to, Kind::kRelayed);
+    }
+  }
+  return bytes == 0;
+}
+
+bool AppendSenders::keeps(RaftGroupState& g, const Raft::AppendPlan& plan, Kind kind) {
+  const bool is_relayed = g.relaying != nullptr && g.relaying->takes(g, plan);
+  if (is_relayed == (kind == Kind::kRelayed)) return true;
+  enqueue(g.key, plan.to, is_relayed ? Kind::kRelayed : Kind::kLive);
+  return false;
 }
 
 // One request; true if there is more. Between the plan and the request the log is read, perhaps
 // from the disk, and everything may change: make_append() checks the plan again.
 bool AppendSenders::send_next(Task& task, const PartitionKey& key, const ReplicaId& to, Kind kind,
-                              ByteCount& budget) {
+                              ByteCount& budget, const RelaySink* sink) {
   const ByteCount allowed = std::exchange(budget, 0);
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr || !g->quarantine.empty()) return false;
   const uint64_t incarnation = g->incarnation;
   const auto plan = g->raft.next_append(to);
-  if (!plan) return false;
+  if (!plan || ((g->relaying != nullptr || sink != nullptr) && !keeps(*g, *plan, kind)))
+    return false;
   std::vector<Entry> entries;
   if (plan->last >= plan->first) {
     // Reading old entries must not hold up the fiber that sends live ones.
@@ -130,8 +178,9 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
       enqueue(key, to, Kind::kCatchUp);
       return false;
     }
-    const ByteCount bytes = request_bytes(kind == Kind::kLive, driver_.options.append_bytes_max,
-                                          driver_.runtime.shard_count());
+    const ByteCount bytes =
+        request_bytes(kind == Kind::kLive || sink != nullptr, driver_.options.append_bytes_max,
+                      driver_.runtime.shard_count());
     const size_t most = std::min<size_t>(driver_.options.append_entries_max,
                                          static_cast<size_t>(plan->last - plan->first) + 1);
     Result<std::vector<Entry>> read = [&] {
@@ -166,12 +215,19 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
   std::vector<EntryMeta> metas;
   metas.reserve(entries.size());
   for (const Entry& entry : entries) metas.push_back(entry.meta);
-  auto request = g->raft.make_append(*plan, metas, driver_.runtime.now());
+  if (sink != nullptr && !keeps(*g, *plan, kind)) return false;
+  if (plan->probe && g->relaying != nullptr) g->relaying->on_probed(*g, to.node);
+  auto request = g->raft.make_append(*plan, metas, driver_.runtime.now(),
+                                     sink != nullptr ? kRelayDelayMax : Duration{});
   driver_.deadlines.update(*g);
   if (request) {
-    driver_.outbox.cancel_commit_notice(key, to);  // The request carries the commit index.
-    driver_.outbox.send(key, to, *std::move(request), entries);
     for (const Entry& entry : entries) budget += entry.payload.size();
+    if (sink != nullptr) {
+      (*sink)(key, driver_.outbox.make(key, to, *std::move(request), entries));
+    } else {
+      driver_.outbox.cancel_commit_notice(key, to);  // The request carries the commit index.
+      driver_.outbox.send(key, to, *std::move(request), entries);
+    }
   }
   return g->raft.next_append(to).has_value();
 }

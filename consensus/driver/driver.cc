@@ -244,12 +244,12 @@ void RaftDriver::doubt_all() {
 
 Result<ShardId> RaftDriver::shard_for(PeerKind kind, ByteView body, NodeShape shape) {
   ByteReader in(body);
-  if (kind == PeerKind::kHeartbeat) {
+  if (kind != PeerKind::kRaft) {
     in.u8();
     in.u16();
     const ShardId to(in.u16());
     if (!in.ok() || to.value >= shape.shards)
-      return fail(Errc::kCorrupt, "a heartbeat is addressed to a shard that does not exist");
+      return fail(Errc::kCorrupt, "a message is addressed to a shard that does not exist");
     return to;
   }
   in.u32();
@@ -292,6 +292,7 @@ void RaftDriver::on_message(const PeerIdentity& from, PeerKind kind, Slice body)
   state_->contacts.learn_disks(from);
   if (kind == PeerKind::kRaft) state_->on_raft_message(from, body);
   if (kind == PeerKind::kHeartbeat) state_->heartbeats.on_message(from, body);
+  if (kind == PeerKind::kRelay && relay != nullptr) relay->on_message(from, body);
 }
 
 void RaftDriver::on_link(BrokerId node, bool up) {
@@ -317,6 +318,7 @@ void RaftDriver::on_sender_gone(BrokerId node) {
   d.contacts.forget(node);
   d.doubts.forget_version(node);
   d.heartbeats.on_sender_gone(node);
+  if (relay != nullptr) relay->on_sender_gone(node);
   // Equal deadlines pass in the order of their keys. The elections then visit neighbouring nodes of
   // every table, which are in the processor's cache.
   const Instant now = d.runtime.now();
@@ -355,6 +357,10 @@ Result<> DriverState::in_group(const GroupRef& group,
   if (g == nullptr) return fail(Errc::kClosed, "the replica was removed");
   const GroupUse use(g->uses);
   return step(*g);
+}
+
+bool DriverState::is_wal_behind() const {
+  return store.wal().queued_bytes() > kQueuedGroupsMax * store.options().wal_group_bytes_max;
 }
 
 void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
@@ -406,8 +412,7 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   }
   // Raft's window is per replica, so many replicas together could fill the memory of a follower
   // whose disk is slow or full. The leader sends dropped entries again.
-  if (request != nullptr && !payloads.empty() && g->key != kMetadataPartition &&
-      store.wal().queued_bytes() > kQueuedGroupsMax * store.options().wal_group_bytes_max)
+  if (request != nullptr && !payloads.empty() && g->key != kMetadataPartition && is_wal_behind())
     return;
   step_raft(*g, *envelope, payloads, now);
 }

@@ -13,6 +13,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -40,6 +41,10 @@ struct RaftSent {
 /// sent.
 using RaftLook = std::function<void(const PartitionKey&, const RaftSent*)>;
 
+/// Takes the body of a kRaft message. It must not wait.
+using RelaySink = std::function<void(const PartitionKey&, Chain)>;
+
+class AppendRelay;
 class RaftDriver;
 class ReplicaThrottle;
 class Salvage;
@@ -184,6 +189,10 @@ class RaftGroup {
   /// write.caching: entries count as held by this replica as soon as they arrive, unless its oldest
   /// unsynced entry has reached `age_max`. Zero switches that off. Raft::held() has the result.
   void set_caching(Duration age_max);
+  /// taffrail.relay: entries for other racks go through RaftDriver::relay.
+  void set_relayed(bool is_relayed);
+  /// A relayed leader sends what is on its way again directly, and goes on so for a while.
+  void hurry();
   /// GroupEvents::prepare_step_down(). Every planned change of leader passes here: hand_over(),
   /// step_to_members() and the "transfer" service call it just before they act.
   Result<> prepare_step_down(Urgency urgency);
@@ -257,9 +266,9 @@ class RaftDriver {
   /// Puts all open replicas in doubt, after Store::doubt_all().
   void doubt_all();
 
-  /// Which shard of a node a kRaft or kHeartbeat message is for. Errors: kCorrupt.
+  /// Which shard of a node a kRaft, kHeartbeat or kRelay message is for. Errors: kCorrupt.
   static Result<ShardId> shard_for(PeerKind kind, ByteView body, NodeShape shape);
-  /// From Peers, for the kRaft and kHeartbeat messages of this shard.
+  /// From Peers, for such messages of this shard.
   void on_message(const PeerIdentity& from, PeerKind kind, Slice body);
   void on_link(BrokerId node, bool up);
   /// From Peers: the node sends nothing until it dials again. last_heard() forgets it.
@@ -292,6 +301,24 @@ class RaftDriver {
   std::optional<Instant> last_heard(BrokerId node) const;
   /// When this replica (node and disk) was last heard from.
   std::optional<Instant> last_heard(const ReplicaId& replica) const;
+
+  /// The bytes of entries that were sent directly to each node since the start.
+  std::map<BrokerId, ByteCount> sent_bytes() const;
+
+  // For the relay (consensus/driver/relay.h).
+
+  /// The nodes for which requests wait.
+  std::vector<BrokerId> relayed_nodes() const;
+  /// Makes the requests that wait for `node`. They count as sent. Returns true if it has stopped
+  /// because they had reached `bytes`.
+  bool take_relayed(Task& task, BrokerId node, ByteCount bytes, const RelaySink& sink);
+  /// RaftGroup::hurry() of all groups, but only towards `node`.
+  void hurry(BrokerId node);
+  /// Whether entries that arrived now would be dropped.
+  bool is_wal_behind() const;
+  void on_relayed(const PeerIdentity& from, const Slice& message);
+  /// May be null.
+  AppendRelay* relay = nullptr;
 
   /// What group 0 knows of a partition's replicas. May be empty. Must not wait.
   std::function<Assignment(const PartitionKey&)> assignment_of;

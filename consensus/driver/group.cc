@@ -148,6 +148,7 @@ Result<EntryId> RaftGroup::propose(std::span<Entry> entries) {
     g.uncommitted.push_back(e.meta);
   }
   g.log.append(entries);
+  if (g.relaying != nullptr) g.relaying->on_proposed(g.raft.term(), entries);
   const EntryMeta& last = entries.back().meta;
   d.runtime.note(kNotePropose, [&](Note& note) {
     note.says("proposes {} of {} in term {}", entries_text(entries.front().meta, last),
@@ -256,11 +257,13 @@ bool RaftGroup::may_be_replaced() const {
 
 Result<> RaftGroup::prepare_step_down(Urgency urgency) {
   if (urgency == Urgency::kForced || role() != Role::kLeader) return {};
+  if (urgency == Urgency::kOrdered) hurry();
   return state_->events.prepare_step_down(urgency);
 }
 
 void RaftGroup::transfer_leadership(const ReplicaId& to) {
   RaftGroupState& g = *state_;
+  hurry();
   Effects effects;
   if (g.raft.transfer_leadership(to, g.driver.runtime.now(), effects).has_value())
     g.driver.carry_out(g, effects);

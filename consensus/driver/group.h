@@ -8,6 +8,7 @@
 #include "consensus/driver/caching.h"
 #include "consensus/driver/driver.h"
 #include "consensus/driver/histories.h"
+#include "consensus/driver/relay.h"
 #include "runtime/sync.h"
 #include "storage/compaction/compacted_file.h"
 
@@ -68,6 +69,7 @@ struct RaftGroupState {
   std::set<ReplicaId> sending_snapshot;
   LogIndex reported_durable;
   CachingLimits caching;
+  std::unique_ptr<Relaying> relaying;  ///< Null unless the topic is relayed.
   /// Shared, because a fiber may still wait after the group is removed.
   const std::shared_ptr<GroupUses> uses = std::make_shared<GroupUses>();
   std::optional<ReplicaId> asked_to_lead;  ///< The last target (RaftGroup::hand_over).

@@ -7,8 +7,8 @@ namespace taffrail {
 
 // On the link: u32 size of the envelope, the envelope, the payloads. docs/internals/formats.md,
 // "Raft messages".
-void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Message& message,
-                      std::span<const Entry> entries) {
+Chain RaftOutbox::make(const PartitionKey& group, const ReplicaId& to, const Message& message,
+                       std::span<const Entry> entries) {
   note_raft_sent(driver_, group, to, message);
   if (driver_.owner.on_step) {
     const RaftSent sent{driver_.self, to, message};
@@ -31,6 +31,12 @@ void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Mess
     if (i == summed) parts.emplace_back();
     if (!entries[i].payload.empty()) parts.push_back(entries[i].payload);
   }
+  return parts;
+}
+
+void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Message& message,
+                      std::span<const Entry> entries) {
+  Chain parts = make(group, to, message, entries);
   if (entries.empty()) return driver_.peers.send(to.node, PeerKind::kRaft, std::move(parts));
   // Only AppendSenders sends entries, and it waits for space.
   driver_.peers.send_paced(to.node, PeerKind::kRaft, std::move(parts));

@@ -14,6 +14,9 @@ class RaftOutbox {
   /// `entries` are those of an AppendRequest. The message is lost if the link is down.
   void send(const PartitionKey& group, const ReplicaId& to, const Message& message,
             std::span<const Entry> entries = {});
+  /// The body of that message, for a caller that sends it.
+  Chain make(const PartitionKey& group, const ReplicaId& to, const Message& message,
+             std::span<const Entry> entries);
   /// Sends the notice after DriverOptions::commit_notice_delay, unless it is replaced or cancelled.
   void defer_commit_notice(const PartitionKey& group, const ReplicaId& to,
                            const CommitNotice& notice);

@@ -35,6 +35,7 @@ struct DriverState {
   /// Records contact with a replica.
   void hear(const ReplicaId& replica);
   void on_raft_message(const PeerIdentity& from, const Slice& body);
+  bool is_wal_behind() const;
   /// `request` and `payloads` are given if the effects come from an AppendRequest.
   void carry_out(RaftGroupState& g, Effects& effects, const AppendRequest* request = nullptr,
                  std::span<const Slice> payloads = {});

@@ -113,7 +113,8 @@ std::optional<Raft::AppendPlan> Raft::next_append(ReplicaId to) const {
 }
 
 std::optional<AppendRequest> Raft::make_append(const AppendPlan& plan,
-                                               std::span<const EntryMeta> entries, Instant now) {
+                                               std::span<const EntryMeta> entries, Instant now,
+                                               Duration delay) {
   const std::optional<AppendPlan> valid = next_append(plan.to);
   if (!valid || valid->term != plan.term || valid->serial != plan.serial ||
       valid->first != plan.first || valid->prev != plan.prev) {
@@ -137,7 +138,7 @@ std::optional<AppendRequest> Raft::make_append(const AppendPlan& plan,
                         .configurations = {}};
   Progress& progress = *find_progress(plan.to);
   ++progress.next_serial;
-  progress.in_flight.push_back({plan.serial, request.last(), now});
+  progress.in_flight.push_back({plan.serial, request.last(), now + delay, delay > Duration{}});
   if (progress.state == Progress::State::kStream) progress.next = request.last() + 1;
   progress.commit_sent = std::max(progress.commit_sent, std::min(commit_, request.last()));
   return request;
@@ -353,6 +354,17 @@ void Raft::link_reset(BrokerId node, Instant now, Effects& out) {
   if (role_ != Role::kLeader || term_start_ == LogIndex{}) return;
   for (Progress& progress : progress_) {
     if (progress.replica.node == node) reprobe(progress, out);
+  }
+}
+
+void Raft::give_up_delayed(std::optional<BrokerId> node, Effects& out) {
+  if (role_ != Role::kLeader || term_start_ == LogIndex{}) return;
+  for (Progress& progress : progress_) {
+    if (node && progress.replica.node != *node) continue;
+    if (std::ranges::any_of(progress.in_flight, &Progress::InFlight::is_delayed))
+      reprobe(progress, out);
+    else
+      want(progress, out);
   }
 }
 

@@ -24,7 +24,8 @@ struct Progress {
   struct InFlight {
     uint64_t serial = 0;
     LogIndex last;
-    Instant sent;
+    Instant sent;  ///< For a delayed request, the latest time at which it should be on its way.
+    bool is_delayed = false;
   };
 
   ReplicaId replica;

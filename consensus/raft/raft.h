@@ -220,8 +220,12 @@ class Raft {
   /// The request for the entries that the driver read: a prefix of plan.first to plan.last, at
   /// least one if the plan has any and is no probe. Nothing if the plan is out of date, or if what
   /// was read is not what the log holds. Afterwards it counts as sent; ask next_append() for more.
+  /// It counts as lost `delay` later than other requests.
   std::optional<AppendRequest> make_append(const AppendPlan& plan,
-                                           std::span<const EntryMeta> entries, Instant now);
+                                           std::span<const EntryMeta> entries, Instant now,
+                                           Duration delay = {});
+  /// Treats the delayed requests to the replicas on `node`, or to all, as lost.
+  void give_up_delayed(std::optional<BrokerId> node, Effects& out);
   /// The header to send before a snapshot that covers up to `last`; nothing if no longer wanted.
   std::optional<SnapshotOffer> snapshot_offer(ReplicaId to, EntryId last,
                                               const Configuration& configuration) const;

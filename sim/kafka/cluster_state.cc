@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "base/printable.h"
 #include "base/text/strings.h"
 #include "consensus/driver/driver.h"
 #include "coordinator/kinds.h"

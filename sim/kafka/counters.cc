@@ -24,6 +24,7 @@ enum class Among : uint8_t {
   kOperator,  ///< The rate holds with --operator. Some default seeds have an operator.
   kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
   kMirrors,   ///< The rate holds with --mirrors.
+  kRelay,     ///< The rate holds with --relay.
   kTiers,     ///< The rate holds with --tiers.
   kDefault,   ///< The rate holds without flags. No other campaign draws fragile scenarios.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
@@ -38,6 +39,7 @@ struct LeastRate {
 // Without flags, these scenarios are so many times rarer than with their flag.
 constexpr uint32_t kSeedsPerTheme = 10;
 constexpr uint32_t kSeedsPerGeneralScenario = 50;
+constexpr uint32_t kSeedsPerRelay = 50;
 constexpr uint32_t kSeedsPerRegistry = 100;
 
 // Each kind of fault is a counter, too. These rates hold for the kinds that the table leaves out.
@@ -54,6 +56,7 @@ constexpr LeastRate kLeastRates[] = {
     {"late ends of transactions", 200, Among::kWithoutLogins},
     {"returns to a deposed leader", 600, Among::kWithoutLogins},
     {"loss drills", 50},
+    {"relay drills", 150},
     {"metadata joined from several logs", 1'500},
     {"undeletes around damage", 1'000},
     {"undeletes refused for damage", 2'000},
@@ -255,6 +258,8 @@ constexpr LeastRate kLeastRates[] = {
     {"lose_site", 9, Among::kMirrors},
 
     {"objects uploaded", 2, Among::kTiers},
+    {"objects relayed", 2, Among::kRelay},
+    {"relays bypassed", 10, Among::kRelay},
     {"bundles uploaded", 3, Among::kTiers},
     {"remainders stored", 30, Among::kTiers},
     {"compacted values in objects", 50, Among::kTiers},
@@ -347,6 +352,8 @@ constexpr LeastRate kLeastRates[] = {
 // The number of seeds for each run among which a rate holds; 0: no seed draws such a run.
 uint32_t dilution(Among among, const Choices& choices) {
   if (choices.contains("--mirrors")) return among == Among::kMirrors ? 1 : 0;
+  if (choices.contains("--relay")) return among == Among::kRelay ? 1 : 0;
+  if (among == Among::kRelay) return choices.empty() ? kSeedsPerRelay : 0;
   if (choices.contains("--tiers")) return among == Among::kTiers ? 1 : 0;
   if (among == Among::kTiers) return choices.empty() ? kSeedsPerTier : 0;
   if (among == Among::kMirrors) return choices.empty() ? kSeedsPerMirror : 0;

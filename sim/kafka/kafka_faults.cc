@@ -48,7 +48,7 @@ constexpr std::string_view kTierStepNames[] = {
 constexpr FaultWord kTierWords[] = {
     {"what", kTierStepNames}, {"by", kOperatorNames}, {"on", kWhichTopicNames}};
 constexpr std::string_view kBucketNames[] = {"away",         "slow", "throttle", "errors",
-                                             "lost_replies", "late", "garble"};
+                                             "lost_replies", "late", "garble",   "meddle"};
 constexpr FaultWord kBucketWords[] = {{"how", kBucketNames}};
 constexpr FaultWord kRuinWords[] = {{"in", kRuinNames}};
 constexpr FaultWord kLaneWords[] = {{"how", kLaneBreakNames}};
@@ -212,7 +212,7 @@ constexpr KafkaFaultRow kKafkaFaults[] = {
      "depends on the step"},
     {{KafkaFault::kBucket, "bucket", 0, kBucketWords},
      "the object store fails for `for`, as `how=` says: `away`, `slow`, `throttle`, `errors`, "
-     "`lost_replies`, `late` or `garble`"},
+     "`lost_replies`, `late`, `garble`, or `meddle` with the objects of the relay"},
 };
 constexpr auto kKafkaFaultSyntax = [] {
   std::array<FaultSyntax, std::size(kKafkaFaults)> all{};

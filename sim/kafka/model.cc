@@ -93,6 +93,7 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--mirrors", "Draw only scenarios with two clusters, of which one mirrors the other", 0,
        true},
       {"--tiers", "Draw only scenarios with an object store, backups and restores", 0, true},
+      {"--relay", "Draw only such scenarios in which topics are relayed between racks", 0, true},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
@@ -118,6 +119,7 @@ TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
   Scenario drawn = choices.contains("--groups")    ? Scenario::with_group(seed)
                    : choices.contains("--mirrors") ? mirror_scenario(seed)
                    : choices.contains("--tiers")   ? tier_scenario(seed)
+                   : choices.contains("--relay")   ? relay_scenario(seed)
                    : choices.contains("--large")   ? large_scenario(seed)
                    : !choices.empty()              ? ordinary_scenario(seed)
                                                    : Scenario::from_seed(seed);

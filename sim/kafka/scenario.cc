@@ -45,11 +45,14 @@ constexpr char kQueuesMark = 'q';
 constexpr char kOperatorMark = 'a';
 constexpr char kMirrorsMark = 'm';
 constexpr char kTiersMark = 'b';
+constexpr char kRelayMark = 'z';
 constexpr char kStretchMark = 'x';
 
 // The marks of the flags that make `s` of its seed's ordinary scenario, and its stretch.
 std::pair<std::string, int64_t> marks_of(const Scenario& s) {
   if (has_mirrors(s)) return {{kMirrorsMark}, s.length.ns / mirror_scenario(s.seed).length.ns};
+  if (s.stated.contains("tier.relay") && !s.stated.contains("end.relay_drill"))
+    return {{kRelayMark}, s.length.ns / relay_scenario(s.seed).length.ns};
   if (has_tiers(s)) return {{kTiersMark}, s.length.ns / tier_scenario(s.seed).length.ns};
   const bool small = is_small(s.seed) && is_small(s);
   Scenario drawn = is_fragile(s) ? fragile_scenario(s.seed)
@@ -261,7 +264,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const bool has_one_mark = parse_number<uint64_t>(digits.substr(0, digits.size() - 1)).has_value();
   const bool mirrors = has_one_mark && digits.ends_with(kMirrorsMark);
   const bool tiers = has_one_mark && digits.ends_with(kTiersMark);
-  if (mirrors || tiers) digits.remove_suffix(1);
+  const bool relays = has_one_mark && digits.ends_with(kRelayMark);
+  if (mirrors || tiers || relays) digits.remove_suffix(1);
   const bool operates = digits.ends_with(kOperatorMark);
   if (operates) digits.remove_suffix(1);
   const bool queues = digits.ends_with(kQueuesMark);
@@ -288,6 +292,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   Scenario s = grouped     ? with_group(*seed)
                : mirrors   ? mirror_scenario(*seed)
                : tiers     ? tier_scenario(*seed)
+               : relays    ? relay_scenario(*seed)
                : large     ? large_scenario(*seed)
                : has_marks ? ordinary_scenario(*seed)
                            : from_seed(*seed);

@@ -55,6 +55,7 @@ struct ShardFacts {
   Admission::Counts admissions;
   Audit::Counts audit;
   LaneCounts lanes;
+  ByteCount sent_to_racks_bytes = 0;  ///< Entries that went directly to other racks.
 };
 
 struct BrokerFacts {

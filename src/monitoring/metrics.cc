@@ -148,6 +148,10 @@ constexpr Metric kSyncs{"taffrail_disk_syncs_total", "counter", "directory",
                         "Number of syncs to disk."};
 constexpr Metric kSyncTime{"taffrail_disk_sync_seconds_total", "counter", "directory",
                            "Total time spent in syncs to disk."};
+constexpr Metric kRackBytes{
+    "taffrail_rack_sent_bytes_total", "counter", "route",
+    "Bytes that this broker has replicated to brokers in other racks, by `link` or by `bucket`. "
+    "Snapshots and repairs are not counted."};
 constexpr Metric kLanes{"taffrail_lanes", "gauge", "state",
                         "Number of lanes, the replication connections from this broker's threads "
                         "to other brokers. The state is up or down. While a lane is down, its "
@@ -468,6 +472,18 @@ void print_disks(const BrokerFacts& facts, Exposition& out) {
   each(kSyncTime, [](const DirectoryFacts& one) { return one.syncs.took; });
 }
 
+void print_racks(const BrokerFacts& facts, Exposition& out) {
+  uint64_t by_link = 0, by_bucket = 0;
+  for (const ShardFacts& shard : facts.shards) {
+    const TierFigures tiers = shard.tiers.value_or(TierFigures());
+    by_link += shard.sent_to_racks_bytes + tiers.inlined_bytes;
+    by_bucket += tiers.relayed_bytes;
+  }
+  out.begin(kRackBytes);
+  out.add({{"route", "link"}}, by_link);
+  out.add({{"route", "bucket"}}, by_bucket);
+}
+
 void print_lanes(const BrokerFacts& facts, Exposition& out) {
   LaneCounts all;
   for (const ShardFacts& shard : facts.shards) {
@@ -547,6 +563,7 @@ void print_broker(Task& task, const BrokerFacts& facts, Exposition& out) {
   print_mirrors(facts.shards, out);
   print_tiers(facts.shards, out);
   print_disks(facts, out);
+  print_racks(facts, out);
   print_lanes(facts, out);
   print_security(facts, out);
 }

@@ -179,7 +179,9 @@ std::optional<Fault> Acknowledger::wait_for_copies(Task& task, const Appended& a
   const bool may_be_deposed =
       p_.group != nullptr &&
       (p_.term != appended.decided_in || p_.group->may_be_replaced() || p_.role != Role::kLeader);
-  IndexGate& gate = acks == Acks::kAll || may_be_deposed ? committed_ : durable_;
+  // I-D15: a relayed record stays on the leader alone for far longer than acks=1 usually risks.
+  IndexGate& gate =
+      acks == Acks::kAll || may_be_deposed || p_.config.is_relayed ? committed_ : durable_;
   // The end of a leadership fails only the fibers that are already waiting.
   if (appended.entry.index > gate.reached() &&
       (p_.role != Role::kLeader || p_.term != appended.decided_in))

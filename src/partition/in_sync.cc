@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "consensus/driver/relay.h"
 #include "partition/partition_state.h"
 
 namespace taffrail {
@@ -24,7 +25,8 @@ void follow_pace(const PartitionState& s, const RaftGroup::MemberView& member, P
                  Instant now) {
   if (pace.broke && member.last_contact <= *pace.broke) return;
   const LogIndex needed = s.needed_in_sync();
-  const bool has_goal = pace.goal > LogIndex{} && now - pace.goal_set <= kKeepsUpWithin;
+  const Duration allowed = s.config.is_relayed ? kKeepsUpWithin + kRelayDelayMax : kKeepsUpWithin;
+  const bool has_goal = pace.goal > LogIndex{} && now - pace.goal_set <= allowed;
   const bool keeps_up = member.match >= needed || (has_goal && member.match >= pace.goal);
   if (keeps_up) pace.caught_up = std::max(pace.caught_up, std::optional(member.last_contact));
   // Every replica holds all of an empty log, even one that is down. It has to answer soon.

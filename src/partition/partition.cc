@@ -124,6 +124,7 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.applier.set_replays_to(s.log.committed());
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
   s.group->set_caching(s.config.caching_age_max());
+  s.group->set_relayed(s.config.is_relayed);
   if (!s.snapshots.is_state_missing()) {
     s.retention.stand_by_for_time();
     s.begin_applying();
@@ -183,7 +184,10 @@ void Partition::set_config(const TopicConfig& config) {
   if (config == state_->config) return;
   state_->config = config;
   state_->configure_log();
-  if (state_->group != nullptr) state_->group->set_caching(config.caching_age_max());
+  if (state_->group != nullptr) {
+    state_->group->set_caching(config.caching_age_max());
+    state_->group->set_relayed(config.is_relayed);
+  }
   state_->acknowledger.wake_held();
   state_->prefetch_schema_ids();
   state_->retention.check_soon();

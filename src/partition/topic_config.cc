@@ -165,6 +165,9 @@ constexpr std::array kKeys = {
                    "Whether consumers with read_uncommitted get a record when a majority of the "
                    "replicas has it in memory. It needs write.caching, and delays syncs by up to 5 "
                    "ms. A consumer may then have read a record that a crash loses."},
+    TopicConfigKey{kRelayConfig, kBoolean, "false", "", true,
+                   "Whether replication to other racks passes through the bucket, which is cheaper "
+                   "and slower. Acknowledgements then wait for a majority, also with acks=1."},
     TopicConfigKey{"taffrail.retention.paused", kBoolean, "false", "", true,
                    "If true, retention and compaction delete no records of this topic. "
                    "`backup restore` sets it."},
@@ -451,6 +454,7 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   out.check_offsets = is_config_true(set, kCheckOffsetsConfig);
   out.write_caching = is_config_true(set, kWriteCachingConfig);
   out.delivers_cached = is_config_true(set, kDeliverCachedConfig);
+  out.is_relayed = is_config_true(set, kRelayConfig);
   out.keeps_unfinished = is_config_true(set, kShareRetainConfig);
   out.obeys_share_headers = is_config_true(set, kShareHeadersConfig);
   out.is_backed_up = is_config_true(set, "taffrail.backup");

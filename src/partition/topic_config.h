@@ -28,6 +28,7 @@ enum class ConfigType : uint8_t {  // Kafka's numbers (DescribeConfigs v3+).
 
 inline constexpr std::string_view kWriteCachingConfig = "write.caching";
 inline constexpr std::string_view kDeliverCachedConfig = "taffrail.deliver.cached";
+inline constexpr std::string_view kRelayConfig = "taffrail.relay";
 inline constexpr std::string_view kRecordBytesConfig = "max.decompressed.message.bytes";
 /// The default of kRecordBytesConfig, which is the size of Java's largest array.
 inline constexpr int32_t kAnyRecordBytes = 2'147'483'639;
@@ -117,6 +118,7 @@ struct TopicConfig {
   bool validates_values = false;  ///< confluent.value.schema.validation.
   bool write_caching = false;
   bool delivers_cached = false;  ///< taffrail.deliver.cached.
+  bool is_relayed = false;       ///< taffrail.relay.
   int64_t flush_ms = INT64_MAX;
   bool keeps_unfinished = false;       ///< taffrail.share.retain.
   bool obeys_share_headers = false;    ///< taffrail.share.headers.

@@ -82,6 +82,18 @@ struct MirrorConfig {
 };
 
 /// The table [tier] of a node, or of a source from which it restores.
+/// The relay between racks (docs/internals/relay.md).
+struct RelayLimits {
+  /// A smaller section costs less on the link than its GET would. A PUT costs eight times as much.
+  ByteCount section_bytes_min = 32_KiB;
+  ByteCount object_bytes = 8_MiB;
+  Duration direct_time = 2_s;
+  Duration bypass_time = 30_s;
+  Duration object_life = 1_min;
+  Duration sweep_interval = 3600_s;
+  bool operator==(const RelayLimits&) const = default;
+};
+
 struct TierConfig {
   std::string url = {};  ///< "s3://BUCKET/PREFIX". Empty: there is no bucket.
   std::string endpoint = {};
@@ -102,6 +114,7 @@ struct TierConfig {
   ByteCount bundled_bytes = 1_MiB;  ///< What a partition may put into bundles between two objects.
   uint32_t fold_rows = 32;
   Duration removal_interval = 3600_s;
+  RelayLimits relay = {};
   bool operator==(const TierConfig&) const = default;
 };
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "controller/tier/messages.h"
-#include "net/s3/bucket.h"
+#include "net/s3/client.h"
 #include "partition/tier/tiering.h"
 #include "runtime/sync.h"
 #include "tier/service.h"
@@ -42,6 +42,8 @@ class Buckets : public Part {
   /// This node's bucket, if its settings are the pinned ones and the marker was read at or after
   /// `since`. Concurrent callers share one read.
   virtual Result<std::shared_ptr<s3::Bucket>> own(Task& task, Instant since, Instant deadline) = 0;
+  /// A client of this node's bucket that shares no connection with the others.
+  virtual Result<std::shared_ptr<s3::Client>> another_client() = 0;
   /// Pins the archive and writes its marker, unless that is done. For the leader of group 0.
   virtual Result<ArchiveRecord> establish(Task& task, Instant deadline) = 0;
 };
@@ -81,6 +83,7 @@ std::unique_ptr<Cold> make_cold(Shard& shard);
 std::unique_ptr<Part> make_backups(Shard& shard);
 std::unique_ptr<Part> make_restorer(Shard& shard);
 std::unique_ptr<Part> make_self_check(Shard& shard);
+std::unique_ptr<Part> make_relay(Shard& shard);
 
 /// Whether the topic belongs in the bucket, by its effective configs.
 bool is_uploaded(const ClusterImage& image, const TopicRecord& topic);

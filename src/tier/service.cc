@@ -104,6 +104,7 @@ class ShardService final : public Service, public Shard {
   std::unique_ptr<Part> backups_;
   std::unique_ptr<Part> restorer_;
   std::unique_ptr<Part> self_check_;
+  std::unique_ptr<Part> relay_;
   std::vector<Part*> parts_;
 };
 
@@ -136,8 +137,9 @@ void ShardService::make_parts() {
   backups_ = make_backups(*this);
   restorer_ = make_restorer(*this);
   self_check_ = make_self_check(*this);
-  parts_ = {buckets_.get(), cold_.get(),     uploader_.get(),
-            backups_.get(), restorer_.get(), self_check_.get()};
+  relay_ = make_relay(*this);
+  parts_ = {buckets_.get(),  cold_.get(),       uploader_.get(), backups_.get(),
+            restorer_.get(), self_check_.get(), relay_.get()};
 }
 
 void ShardService::start_parts() {
@@ -178,7 +180,7 @@ bool ShardService::is_in_use() const {
   if (!has_concerned_topic_)
     has_concerned_topic_ = std::ranges::any_of(image.topics(), [&](const auto& each) {
       return each.second.configs.contains(kRetentionPausedConfig) ||
-             is_uploaded(image, each.second);
+             is_config_true(each.second.configs, kRelayConfig) || is_uploaded(image, each.second);
     });
   return *has_concerned_topic_;
 }

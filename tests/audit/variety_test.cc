@@ -296,7 +296,7 @@ constexpr Excuse kUndrawnConfigs[] = {
      "They would refuse the records of the general workloads. tests/registry covers them."},
     {"remote.storage.enable local.retention.bytes local.retention.ms remote.log.copy.disable "
      "remote.log.delete.on.disable taffrail.backup taffrail.retention.paused "
-     "remote.copy.lag.bytes remote.copy.lag.ms",
+     "remote.copy.lag.bytes remote.copy.lag.ms taffrail.relay",
      "They need a bucket. The operator and the restores of sim/kafka/tier set them."},
 };
 

@@ -27,6 +27,7 @@ constexpr std::string_view kConfigsWithoutLoss =
     "log.cleaner.io.max.bytes.per.second "
     // These decide how later records are stored and acknowledged.
     "compression.type flush.ms min.insync.replicas write.caching taffrail.deliver.cached "
+    "taffrail.relay taffrail.relay.interval.ms "
     // A replica leaves only after its successor has all records.
     "follower.replication.throttled.replicas leader.replication.throttled.replicas "
     "follower.replication.throttled.rate leader.replication.throttled.rate taffrail.balance "

@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view kLocalConfigs =
     // These name the brokers of one cluster, or depend on their number and disks.
     "follower.replication.throttled.replicas leader.replication.throttled.replicas "
-    "min.insync.replicas flush.ms write.caching taffrail.deliver.cached "
+    "min.insync.replicas flush.ms write.caching taffrail.deliver.cached taffrail.relay "
     // Each cluster has its own bucket, or none.
     "local.retention.bytes local.retention.ms remote.log.copy.disable remote.log.delete.on.disable "
     "remote.storage.enable taffrail.backup remote.copy.lag.bytes remote.copy.lag.ms "

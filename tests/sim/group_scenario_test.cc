@@ -81,6 +81,7 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
                                       {{"--large", 1}},
                                       {{"--operator", 1}},
                                       {{"--tiers", 1}},
+                                      {{"--relay", 1}},
                                       {{"--mirrors", 1}},
                                       {{"--mirrors", 1}, {"--stretch", 3}},
                                       {{"--registry", 1}},

@@ -2,6 +2,7 @@
 #include "sim/explore/story.h"
 #include "sim/kafka/drills/drills.h"
 #include "sim/kafka/drills/loss_drills.h"
+#include "sim/kafka/drills/relay_drill.h"
 #include "sim/kafka/drills/trash_drill.h"
 #include "sim/kafka/run/run.h"
 
@@ -37,6 +38,9 @@ RunReport run_drills(const Scenario& scenario, const RunSettings& settings,
     return run_drill(drill, world);
   });
   run("end.trash_drill", [&](World& world) { return run_trash_drill(world, report.reached); });
+  run("end.relay_drill", [&](World& world) {
+    return run_relay_drill(settings.get<RelayDrill>("end.relay_drill"), world, report.reached);
+  });
   run("end.loss_drill", [&](World& world) {
     report.reached["loss drills"] = 1;
     return run_loss_drill(settings.get<LossDrill>("end.loss_drill"), world, report.reached);

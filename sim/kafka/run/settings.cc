@@ -103,6 +103,11 @@ int64_t draw_trash_retention(Stream& draws, const Scenario& s) {
   return draws.hits(1, 2, "a day") ? 86'400'000 : now_and_then<2, 1, 3'000>(draws, s);
 }
 
+int64_t draw_relay_drill(Stream& draws, const Scenario& s) {
+  return s.stated.contains("tier.relay") ? now_and_then<8, 1, 4>(draws, s)
+                                         : now_and_then<40, 1, 4>(draws, s);
+}
+
 bool has_gateways(const Scenario& s) { return gateway_count(s) > 0; }
 // A pipe or a consumer whose offsets have expired would rightly start over.
 bool may_read_feed(const Scenario& s) { return has_gateways(s) && s.retention == Duration{}; }
@@ -535,6 +540,10 @@ constexpr RunSetting kRunSettings[] = {
                "need links that carry 150 KiB within an election timeout."),
     switch_setting("tier.schemas", has_tiers).means("East has a schema."),
     switch_setting("tier.bare_west", has_tiers).means("West has no bucket, so it borrows nothing."),
+    number_setting("tier.relay", 0, 0, 1000, has_store)
+        .means(
+            "Each broker has its own rack, and an administrator switches `taffrail.relay` on and "
+            "off. The value is the relay's interval in milliseconds, and 0 is no relay."),
     switch_setting("tier.quota", has_tiers)
         .means("A client uses up its quota, and then fetches or takes a job on a new connection."),
     switch_setting("tier.racks", has_tiers)
@@ -602,6 +611,11 @@ constexpr RunSetting kRunSettings[] = {
         .means("A small cluster in a world of its own moves and deletes a topic, loses or damages "
                "some of its logs, undeletes it, sometimes after a restart or on full disks, and "
                "empties its trash. One seed in 40 draws it."),
+    number_setting("end.relay_drill", 0, 0, 4, nullptr, draw_relay_drill)
+        .means(
+            "A small cluster in a world of its own [relays](relay.md) a topic, while its bucket "
+            "fails (1), a leader is killed (2), backups are taken (3), or the config is switched "
+            "and a broker stops (4). One seed in 40 draws it, and one in 8 with `--relay`."),
     number_setting("end.loss_drill", 0, 0, 12, nullptr, now_and_then<12, 1, 12>)
         .means("A small cluster in a world of its own goes through this [loss drill](#losses). One "
                "seed in 12 draws a drill."),

@@ -1,7 +1,9 @@
 // The programs that write.
 #include "sim/kafka/sites/programs.h"
 
+#include "client/admin/cluster_admin.h"
 #include "controller/controller.h"
+#include "controller/tier/archive.h"
 #include "protocol/messages/offset_commit.h"
 #include "registry/registry.h"
 #include "sim/kafka/mirror/judge.h"
@@ -43,7 +45,27 @@ void Programs::start(Site site) {
   spawn("sites/reader", &Programs::run_reader);
   if (sites_.settings.on("mirror.schemas")) spawn("sites/registrar", &Programs::run_registrar);
   if (sites_.settings.on("tier.queue")) spawn("sites/worker", &Programs::run_worker);
+  if (sites_.settings.on("tier.relay")) spawn("sites/relayer", &Programs::run_relayer);
   if (sites_.settings.on("tier.quota")) spawn("sites/limited", &Programs::run_limited);
+}
+
+// Its requests may fail for many reasons, such as a site without a bucket.
+void Programs::run_relayer(Client& c, Life life) {
+  const std::string interval =
+      std::to_string(std::max<int64_t>(sites_.settings.get("tier.relay"), 10));
+  bool has_interval = false;
+  while (rest(c, life, 5)) {
+    has_interval = has_interval ||
+                   client::ClusterAdmin(c.at(life.site))
+                       .alter_configs(c.task, {}, {{std::string(kRelayIntervalConfig), interval}},
+                                      c.in(500_ms));
+    const Result<PartitionKey> key = draw_partition(c, life.site, c.draws.hits(1, 3, "any topic"));
+    if (!has_interval || !key) continue;
+    const char* value = c.draws.hits(1, 6, "off") ? "false" : "true";
+    (void)client::Admin(c.at(life.site))
+        .alter_topic(c.task, name_for(*key).topic, {{std::string(kRelayConfig), value}},
+                     c.in(500_ms));
+  }
 }
 
 Result<> Programs::drain(Client& c) {

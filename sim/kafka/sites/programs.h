@@ -69,6 +69,7 @@ class Programs final : private client::ClientObserver {
   void run_writer(Client& c, Life life);
   void run_pipeline(Client& c, Life life);
   void run_registrar(Client& c, Life life);
+  void run_relayer(Client& c, Life life);
   template <class Producer>
   Result<std::vector<std::string>> write_outputs(Client& c, Site site, Producer& producer);
   Result<> transact(Client& c, Site site, client::TransactionalProducer& producer);

@@ -37,10 +37,13 @@ class SiteDraws : public themes::Script {
 
   void draw(bool with_mirror);
 
+  bool must_relay = false;
+
  private:
   void draw_sizes(bool with_mirror);
   void draw_mirror();
   void draw_store();
+  void add_relay();
   void let_tombstones_expire();
   bool fits(const Row& row) const;
   const Row* draw_row(bool is_chore);
@@ -77,6 +80,7 @@ void SiteDraws::draw_sizes(bool with_mirror) {
       one_in(12)    ? one_of<Sizes>({{3, 3}, {1, with_mirror ? 4 : 3}, {4, 1}, {5, 1}})
       : with_mirror ? one_of<Sizes>({{1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 3}, {1, 3}, {3, 1}})
                     : one_of<Sizes>({{1, 1}, {1, 1}, {1, 1}, {3, 1}});
+  if (must_relay && east_ < 3) std::tie(east_, west_) = Sizes(3, 1);
   s.brokers = east_ + west_;
   s.stated[with_mirror ? "mirror.brokers" : "tier.brokers"] = west_;
   s.partitions = one_of({1, 1, 2});
@@ -87,6 +91,7 @@ void SiteDraws::draw_sizes(bool with_mirror) {
   if (one_in(6)) s.stated["security.login"] = std::to_underlying(ClientLogin::kPlain);
   for (const char* name : {"end.drill", "end.trash_drill", "end.loss_drill", "end.two_histories"})
     s.stated[name] = 0;
+  if (!must_relay) s.stated["end.relay_drill"] = 0;
 }
 
 void SiteDraws::let_tombstones_expire() {
@@ -346,14 +351,27 @@ void SiteDraws::draw(bool with_mirror) {
   add_second_operator();
   add_scarcity();
   add_faults();
-  add_caching_to_sites(s, draws, is_gentle_to_sites);
+  if (!must_relay) add_caching_to_sites(s, draws, is_gentle_to_sites);
   if (west_ == 3 && with_mirror && has_tls(s) && one_in(2)) add_late_founder(ms(2'000, 3'000));
   if (west_ == 3 && !with_mirror && one_in(3)) {
     s.stated["security.login"] = std::to_underlying(ClientLogin::kPlain);
     add_late_founder(s.length);
   }
-  if (!with_mirror && one_in(4)) s.stated["tier.cost"] = one_of({1, 2, 3, 4});
+  if (!with_mirror && !must_relay && one_in(4)) s.stated["tier.cost"] = one_of({1, 2, 3, 4});
+  add_relay();
   sort_by_time(s.faults);
+}
+
+// The relay's requests would spoil the count of `tier.cost`.
+void SiteDraws::add_relay() {
+  if (!has_store(s) || s.brokers < 3 || stated_or_0(s, "topic.write_caching") != 0 ||
+      stated_or_0(s, "tier.cost") != 0 || (!must_relay && one_in(3)))
+    return;
+  s.stated["tier.relay"] = one_of({10, 10, 30, 100});
+  now = some_time();
+  if (one_in(3))
+    add(KafkaFault::kBucket, ms(50, 1'000)).words[0] =
+        std::to_underlying(ObjectStore::Trouble::kMeddle);
 }
 
 std::string why_step_is_idle(const Fault& step, const Scenario& scenario) {
@@ -379,11 +397,13 @@ std::string why_step_is_idle(const Fault& step, const Scenario& scenario) {
   return {};
 }
 
-Scenario site_scenario(uint64_t seed, bool with_mirror) {
+Scenario site_scenario(uint64_t seed, bool with_mirror, bool must_relay = false) {
   Scenario s{.seed = seed, .clients = 1, .unstated = Scenario::Unstated::kDrawn};
   Trace unused;
   Tape tape(seed, unused);
-  SiteDraws(s, tape).draw(with_mirror);
+  SiteDraws draws(s, tape);
+  draws.must_relay = must_relay;
+  draws.draw(with_mirror);
   return s;
 }
 
@@ -399,6 +419,7 @@ bool is_tiered(uint64_t seed) {
 
 Scenario mirror_scenario(uint64_t seed) { return site_scenario(seed, /*with_mirror=*/true); }
 Scenario tier_scenario(uint64_t seed) { return site_scenario(seed, /*with_mirror=*/false); }
+Scenario relay_scenario(uint64_t seed) { return site_scenario(seed, false, /*must_relay=*/true); }
 
 uint32_t brokers_at_west(const Scenario& scenario) {
   const int64_t west =

@@ -20,6 +20,8 @@ bool is_tiered(uint64_t seed);
 Scenario mirror_scenario(uint64_t seed);
 /// It has backups, and no mirror.
 Scenario tier_scenario(uint64_t seed);
+/// The same with the relay. Only these scenarios with two sites leave `end.relay_drill` open.
+Scenario relay_scenario(uint64_t seed);
 
 /// 0 in a scenario with one cluster.
 uint32_t brokers_at_west(const Scenario& scenario);

@@ -82,8 +82,8 @@ ClusterOptions TwoSites::options_of(Site site) {
     config.tier = equipped_[site].config.tier;
     config.mirror.sources_dir = equipped_[site].config.mirror.sources_dir;
     if (has_other_url == site) config.tier.url += "/other";
+    if (settings.on("tier.racks") || settings.on("tier.relay")) config.rack = std::to_string(i);
     if (!settings.on("tier.racks")) return;
-    config.rack = std::to_string(i);
     // The rolling restart that sets it has not reached the first broker.
     if (i > 0)
       config.static_configs["replica.selector.class"] =
@@ -130,6 +130,13 @@ void TwoSites::add_store() {
     tier.block_bytes = settings.get<uint64_t>("tier.block_bytes");
     tier.bundled_bytes = settings.get<uint64_t>("tier.bundled_bytes");
     tier.fold_rows = 2;
+    if (settings.on("tier.relay"))
+      tier.relay = {.section_bytes_min = 8,
+                    .object_bytes = tier.object_bytes,
+                    .direct_time = 1_ms * settings.get("tier.relay") * 4,
+                    .bypass_time = 500_ms,
+                    .object_life = 500_ms,
+                    .sweep_interval = 4_s};
     if (!store_->encryption.empty()) tier.encryption = store_->encryption;
     tier.removal_interval = settings.time("tier.interval") * 2;
     if (settings.on("tier.memory_bytes")) tier.memory = settings.get<uint64_t>("tier.memory_bytes");
@@ -255,6 +262,9 @@ void TwoSites::sum_up(const RunOptions& options, RunReport& report) {
   report.commits =
       static_cast<uint64_t>(std::ranges::count_if(history.commits, &Commit::is_acknowledged));
   report.asides = history.reached;
+  report.asides["objects relayed"] = world.noted(*NoteKind::find("tier.relay_put"));
+  report.asides["relays bypassed"] = world.noted(*NoteKind::find("tier.relay_bypass")) +
+                                     world.noted(*NoteKind::find("tier.relay_give_up"));
   report.asides["entries lost"] = history.losses - (gone ? 1 : 0);
   for (const Site site : {kEast, kWest}) {
     report.elections += insides_[site]->elections();

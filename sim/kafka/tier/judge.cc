@@ -80,7 +80,8 @@ BucketJudge::Object BucketJudge::parsed(const Slice& bytes) {
 }
 
 void BucketJudge::see_put(const std::string& path, const std::string& bytes) {
-  if (path.contains("probe-") || site_in_path(path) == misdirected) return;
+  if (path.contains("probe-") || path.contains("/relay/") || site_in_path(path) == misdirected)
+    return;
   const Slice whole(as_bytes(bytes));
   const uint32_t crc = crc32c(whole.view());
   if (holds(path)) {

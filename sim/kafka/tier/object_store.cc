@@ -162,7 +162,21 @@ struct ObjectStore::State {
     return {200, std::move(xml)};
   }
 
+  void meddle(const std::string& key) {
+    const auto found = store.objects.find(key);
+    if (found == store.objects.end() || !key.contains("/relay/")) return;
+    std::string& bytes = found->second.bytes;
+    const int64_t how = draw(2);
+    if (how == 0)
+      store.objects.erase(found);
+    else if (how == 1 || found == store.objects.begin())
+      bytes.resize(bytes.size() / 2);
+    else
+      bytes = std::prev(found)->second.bytes;
+  }
+
   http::Response get(const std::string& key, std::string_view range) {
+    if (has(Trouble::kMeddle)) meddle(key);
     const auto found = store.objects.find(key);
     if (found == store.objects.end())
       return store.hides_absence ? store_error(403, "AccessDenied") : store_error(404, "NoSuchKey");

@@ -12,7 +12,17 @@ namespace taffrail::sim {
 
 class ObjectStore {
  public:
-  enum class Trouble : uint8_t { kAway, kSlow, kThrottle, kErrors, kLostReplies, kLate, kGarble };
+  /// With kMeddle, an object of the relay is missing, cut or another when it is read.
+  enum class Trouble : uint8_t {
+    kAway,
+    kSlow,
+    kThrottle,
+    kErrors,
+    kLostReplies,
+    kLate,
+    kGarble,
+    kMeddle
+  };
   enum class Checks : uint8_t { kCrc32c, kMd5, kNothing };
   struct Object {
     std::string bytes;

@@ -118,8 +118,8 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
   if (kind.of == Kind::kOneBroker &&
       (change.name == kBalanceConfig || change.name == kBalanceDiskConfig ||
        change.name == kRetentionPausedConfig || is_cluster_restriction(change.name) ||
-       change.name == kMirrorIntervalConfig || change.name.starts_with(kBackupConfig) ||
-       bounds_group_configs(change.name)))
+       change.name == kMirrorIntervalConfig || change.name == kRelayIntervalConfig ||
+       change.name.starts_with(kBackupConfig) || bounds_group_configs(change.name)))
     return Refusal{ErrorCode::kInvalidRequest,
                    fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);
@@ -301,9 +301,10 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   if (!checked)
     return refused(of_brokers ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig,
                    checked.error().message);
-  if (of_brokers && configs.contains(std::string(kRecordBytesConfig)))
-    if (const auto why = why_delivery_level_is_missing(image, kRecordBytesConfig))
-      return refused(ErrorCode::kInvalidRequest, *why);
+  for (const std::string_view name : {kRecordBytesConfig, kRelayIntervalConfig})
+    if (of_brokers && configs.contains(name))
+      if (const auto why = why_delivery_level_is_missing(image, name))
+        return refused(ErrorCode::kInvalidRequest, *why);
   if (kind.of == Kind::kTopic)
     if (const auto why = unserved_topic_config(image, resource.name, *target->before, configs))
       return refused(ErrorCode::kInvalidConfig, *why);

@@ -184,6 +184,10 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "Interval at which mirrors copy their sources' topics, configs, group offsets, users and "
      "rules. Records are copied continuously. It is set for all brokers.",
      10, 3'600'000},
+    {kRelayIntervalConfig, kInt, "250", "", true,
+     "How long the records of topics with taffrail.relay are gathered into one object. It is set "
+     "for all brokers.",
+     10, 1000},
     {"taffrail.retention.paused", kBoolean, "false", "", true,
      "If true, retention and compaction delete no records, and group offsets and transactional ids "
      "do not expire. The cluster sets it for all brokers "
@@ -351,9 +355,10 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
             "{} needs {} 3, and the cluster is at {}. The level rises by itself once every broker "
             "runs version 0.3 or later.",
             name, kFormatVersion, level);
-  for (const std::string_view name : {kDeliverCachedConfig, kRecordBytesConfig})
+  for (const std::string_view name : {kDeliverCachedConfig, kRecordBytesConfig, kRelayConfig})
     if (after.contains(name))
       if (auto why = why_delivery_level_is_missing(image, name)) return why;
+  if (auto why = why_not_relayed(image, topic, before, after)) return why;
   for (const auto& [name, value] : after)
     if (name.starts_with("taffrail.share."))
       if (auto why = why_queue_level_is_missing(image, name)) return why;

@@ -13,6 +13,7 @@ namespace taffrail {
 inline constexpr std::string_view kBackupConfig = "taffrail.backup";
 inline constexpr std::string_view kBackupIntervalConfig = "taffrail.backup.interval.ms";
 inline constexpr std::string_view kBackupRetentionConfig = "taffrail.backup.retention.ms";
+inline constexpr std::string_view kRelayIntervalConfig = "taffrail.relay.interval.ms";
 /// The entry of BrokerRecord::settings by which a node tells that it has a bucket.
 inline constexpr std::string_view kBucketSetting = "tier.bucket";
 

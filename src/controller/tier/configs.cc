@@ -6,6 +6,7 @@
 #include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/image/rewinds.h"
+#include "controller/roles.h"
 #include "controller/tier/archive.h"
 #include "security/identity.h"
 
@@ -84,6 +85,30 @@ std::optional<std::string> unserved_tier_config(const ClusterImage& image, std::
            "set remote.log.copy.disable=true instead.";
   return new_tiering_conflict(topic, tiering_conflict(image, before, image.cluster_configs()),
                               tiering_conflict(image, after, image.cluster_configs()));
+}
+
+std::optional<std::string> why_relay_is_unfit(const ClusterImage& image) {
+  for (const auto& [id, broker] : image.brokers()) {
+    if (is_controller_only(image, id)) continue;
+    const bool has_bucket = broker.settings.contains(kBucketSetting);
+    if (!has_bucket || broker.rack.value_or("").empty())
+      return fmt::format("{} needs the setting {} on every broker, and broker {} does not have it.",
+                         kRelayConfig, has_bucket ? "node.rack" : "tier.url", id.value);
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> why_not_relayed(const ClusterImage& image, std::string_view topic,
+                                           const ConfigMap& before, const ConfigMap& after) {
+  if (!is_config_true(after, kRelayConfig)) return std::nullopt;
+  if (is_internal_topic(topic) || topic == security::kSchemasTopic)
+    return fmt::format("{} cannot be enabled for the topic {}.", kRelayConfig, topic);
+  if (is_config_true(after, kWriteCachingConfig))
+    return fmt::format(
+        "{} cannot be enabled together with {}, because it delays the copies that "
+        "such an acknowledgement relies on.",
+        kRelayConfig, kWriteCachingConfig);
+  return is_config_true(before, kRelayConfig) ? std::nullopt : why_relay_is_unfit(image);
 }
 
 ConfigMap with_fitting_local_retention(const ClusterImage& image, const ConfigMap& before,

@@ -18,4 +18,10 @@ ConfigMap with_fitting_local_retention(const ClusterImage& image, const ConfigMa
 /// Checks new configs for all brokers. Errors: kInvalid, with the reason.
 Result<> check_tier_defaults(const ClusterImage& image, const ConfigMap& after);
 
+/// Names a broker that lacks a bucket or a rack, if there is one.
+std::optional<std::string> why_relay_is_unfit(const ClusterImage& image);
+/// The reason to refuse a topic's taffrail.relay, if there is one.
+std::optional<std::string> why_not_relayed(const ClusterImage& image, std::string_view topic,
+                                           const ConfigMap& before, const ConfigMap& after);
+
 }  // namespace taffrail

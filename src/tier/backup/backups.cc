@@ -295,8 +295,10 @@ class Backups final : public Part {
   TierReply status(Task& task, const Steward& steward) {
     TierReply reply = items();
     TierRequest request{.action = Action::kReport, .timeout_ms = 2000};
+    bool is_relaying = false;
     for (const auto& [name, id] : image().names()) {
       const TopicRecord& topic = *image().find_topic(id);
+      is_relaying = is_relaying || is_config_true(topic.configs, kRelayConfig);
       if (is_config_true(topic.configs, kRetentionPausedConfig))
         reply.findings.push_back({"retention paused", name,
                                   "the topic keeps all records, as it does after a restore: check "
@@ -305,7 +307,7 @@ class Backups final : public Part {
       reply.topics.push_back(outline_of(image(), topic));
       request.topics.push_back(id);
     }
-    if (reply.topics.empty() && image().archive_items().empty()) return reply;
+    if (reply.topics.empty() && image().archive_items().empty() && !is_relaying) return reply;
     if (reply.archive.name.empty() && !reply.topics.empty() &&
         shard_.broker().config().tier.url.empty())
       reply.findings.push_back({"bucket unreachable", "cluster",

@@ -28,6 +28,17 @@ void read_start(Partition& partition, Instant now, TierReply& reply) {
         {group, partition.key(), queue.lost ? start : std::max(start, queue.first_unfinished())});
 }
 
+// A hold waits for the markers of all topics, which the relay would delay for longer than it lasts.
+void hurry_markers(BrokerContext& broker) {
+  const auto is_transactional = [](const Partition::ProducerView& producer) {
+    return producer.open != kNoOffset || producer.coordinator != Term{};
+  };
+  for (Partition* partition : broker.partitions())
+    if (partition->config().is_relayed && partition->is_leader() &&
+        std::ranges::any_of(partition->producers(), is_transactional))
+      partition->group()->hurry();
+}
+
 bool await_markers(Task& task, BrokerContext& broker, const PartitionKey& key, Instant deadline) {
   Runtime& runtime = broker.runtime();
   while (const txn::Service* coordinator = broker.coordinators().find<txn::Service>(key)) {
@@ -46,6 +57,7 @@ TierReply serve_cut_step(Task& task, BrokerContext& broker, const TierRequest& r
   // One slow partition must not cost the answers of the others.
   const Instant give_up = deadline - (deadline - asked) / 4;
   TierReply reply;
+  if (step == Action::kStarts) hurry_markers(broker);
   // All holds begin or end before the first wait.
   std::vector<PartitionKey> keys;
   for (const TopicId& topic : request.topics)

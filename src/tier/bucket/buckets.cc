@@ -68,6 +68,11 @@ class ShardBuckets final : public Buckets {
     }
   }
 
+  Result<std::shared_ptr<s3::Client>> another_client() override {
+    if (config().url.empty()) return fail(Errc::kRefused, node_name() + " has no setting tier.url");
+    return new_client(config());
+  }
+
   Result<ArchiveRecord> establish(Task& task, Instant deadline) override {
     const std::optional<ArchiveRecord> known = archive_of(image());
     if (known && known->is_marked) return *known;
@@ -140,8 +145,7 @@ class ShardBuckets final : public Buckets {
   }
 
   Result<std::shared_ptr<s3::Client>> own_client() {
-    if (config().url.empty()) return fail(Errc::kRefused, node_name() + " has no setting tier.url");
-    if (own_ == nullptr) own_ = TRY(new_client(config()));
+    if (own_ == nullptr) own_ = TRY(another_client());
     return own_;
   }
 

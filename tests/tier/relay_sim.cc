@@ -1,0 +1,144 @@
+// Goal: the relay is refused where it cannot work, says when it is bypassed, and applies no section
+// that was changed. Method: a simulated cluster in three racks, and sections that are damaged in
+// every way. The relay's drill in default seeds judges its cost and its pauses.
+#include <gmock/gmock.h>
+#include <rapidcheck/gtest.h>
+
+#include "tier/support/relay_body.h"
+#include "tier/support/ways_back.h"
+
+namespace taffrail::test {
+namespace {
+
+using testing::HasSubstr;
+using namespace tier::relay;
+
+struct Racks : Site {
+  using Adjust = std::function<void(uint32_t, NodeConfig&)>;
+
+  explicit Racks(const Adjust& adjust = [](uint32_t, NodeConfig&) {}) : Site(1, options(adjust)) {}
+  static sim::ClusterOptions options(const Adjust& adjust) {
+    sim::ClusterOptions options;
+    options.adjust = [adjust](uint32_t i, NodeConfig& config) {
+      config.rack = std::to_string(i);
+      adjust(i, config);
+    };
+    return options;
+  }
+
+  /// The refusal, if any.
+  std::string create(const std::string& name, std::map<std::string, std::string> configs = {}) {
+    std::string why;
+    configs["taffrail.relay"] = "true";
+    run([&](Task& task, client::Cluster& at) {
+      const auto made =
+          client::Admin(at).create_topic(task, {name, 1, 3, configs}, Bench{task, at}.in());
+      if (!made) why = made.error().text();
+    });
+    return why;
+  }
+  /// Writes a batch of `bytes` every half second, and returns the findings afterwards.
+  std::string load(int batches, size_t bytes = 400'000) {
+    std::string findings;
+    run([&](Task& task, client::Cluster& at) {
+      const Bench bench{task, at};
+      for (int i = 0; i < batches; ++i) {
+        bench.write("t", {std::string(bytes, 'r')});
+        bench.let_pass(500_ms);
+      }
+      const TierReply status = admin::ask_tiers(task, at, {}, bench.in()).value();
+      for (const TierFinding& one : status.findings) findings += one.name + ": " + one.text + "\n";
+    });
+    return findings;
+  }
+  uint64_t relayed_bytes() {
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < 3; ++i)
+      sum += cluster.node(i)->context().tiers().figures().value_or(TierFigures()).relayed_bytes;
+    return sum;
+  }
+};
+
+TEST(Relay, IsRefusedWhereItCannotWork) {
+  EXPECT_THAT(Racks([](uint32_t i, NodeConfig& c) {
+                if (i == 1) c.rack.reset();
+              }).create("t"),
+              HasSubstr("node.rack on every broker, and broker 2"));
+  EXPECT_THAT(Racks([](uint32_t i, NodeConfig& c) {
+                if (i == 2) c.tier = {};
+              }).create("t"),
+              HasSubstr("tier.url on every broker, and broker 3"));
+  Racks site;
+  EXPECT_THAT(site.create("t", {{"write.caching", "true"}}),
+              HasSubstr("together with write.caching"));
+  EXPECT_THAT(site.create("_schemas"), HasSubstr("_schemas"));
+}
+
+TEST(Relay, LeavesNeitherReadableRecordsNorAnArchiveAndPaysOnlyForLargeSections) {
+  Racks site;
+  ASSERT_EQ(site.create("t"), "");
+  EXPECT_EQ(site.load(10), "");
+  const uint64_t before = site.relayed_bytes();
+  EXPECT_EQ(site.load(5), "");
+  EXPECT_GE(site.relayed_bytes() - before, 2U * 5 * 400'000);
+  for (const auto& [key, object] : site.store.objects) {
+    EXPECT_THAT(key, testing::StartsWith("prod/relay/"));
+    EXPECT_FALSE(object.bytes.contains("rrrrrrrr")) << key;
+  }
+  const uint64_t requests = site.store.requests;
+  site.load(5, 100'000);
+  EXPECT_EQ(site.store.requests, requests);
+  site.world.run_for(70_s);
+  EXPECT_TRUE(site.store.objects.empty());
+}
+
+TEST(Relay, ReportsItsBypassAndReturns) {
+  Racks site;
+  ASSERT_EQ(site.create("t"), "");
+  site.load(10);
+  site.store.suffer(sim::ObjectStore::Trouble::kAway, 20_s);
+  EXPECT_THAT(site.load(6), HasSubstr("relay bypassed: records cross the racks directly"));
+  const uint64_t before = site.relayed_bytes();
+  EXPECT_EQ(site.load(80), "");
+  EXPECT_GT(site.relayed_bytes(), before);
+}
+
+TEST(Relay, NamesABrokerWithAnotherBucket) {
+  Racks site([](uint32_t i, NodeConfig& config) { config.tier.url += "/" + std::to_string(i); });
+  ASSERT_EQ(site.create("t"), "");
+  EXPECT_THAT(site.load(12), HasSubstr("cannot read from the bucket"));
+}
+
+TEST(RelaySections, OpenOnlyAsTheyWereSealed) {
+  Section section;
+  section.add({Slice(std::string(40, 'a')), Slice(), Slice(std::string(3, 'b'))});
+  section.add({Slice(std::string(32, 'c'))});
+  Notice notice{.kind = Notice::Kind::kStored,
+                .name = std::string(kNameBytes, 'n'),
+                .size_bytes = static_cast<uint32_t>(section.size_bytes),
+                .key = std::string(32, 'k')};
+  std::vector<uint8_t> sealed(section.size_bytes);
+  notice.tag = section.seal(notice.key, sealed.data(), [] {});
+  notice = decode_notice(encode_notice(notice)).value();
+  EXPECT_THAT(
+      open_section(notice, sealed, [] {}).value(),
+      testing::ElementsAre(Slice(std::string(40, 'a') + "bbb"), Slice(std::string(32, 'c'))));
+  for (size_t i = 0; i < sealed.size(); ++i) {
+    EXPECT_FALSE(open_section(notice, ByteView(sealed).first(i), [] {})) << i;
+    sealed[i] ^= 1;
+    EXPECT_FALSE(open_section(notice, sealed, [] {})) << i;
+    sealed[i] ^= 1;
+  }
+  notice.key[0] = 'x';
+  EXPECT_FALSE(open_section(notice, sealed, [] {}));
+}
+
+RC_GTEST_PROP(RelaySections, SurviveAnyBytes, (std::vector<uint8_t> bytes)) {
+  bytes.resize(bytes.size() + 100);
+  bytes[0] %= 3;
+  bytes[5] = bytes[6] = bytes[7] = bytes[8] = bytes[13] = 0;
+  read_relayed(bytes);
+}
+
+}  // namespace
+}  // namespace taffrail::test

@@ -121,6 +121,46 @@ TEST(Sinks, CrashesFallBetweenTwoWritesOfTheDatabase) {
             "");
 }
 
+// It commits each batch after its work. It may leave a batch at SIGTERM, or mark a record too
+// early.
+Main batch_worker(Database& database, bool leaves_batch, bool marks_first) {
+  return [=, &database](const Process& p) {
+    client::GroupMember member(p.cluster, {.group = "billing", .topics = {"orders"}});
+    const Result<> result = [&]() -> Result<> {
+      TRY(member.stay_joined(p.task));
+      while (!p.is_terminated) {
+        const std::vector<client::Polled> batches = TRY(member.poll(p.task, p.after(100_ms)));
+        if (p.is_terminated) break;
+        for (const client::Polled& batch : batches) {
+          for (const client::ConsumedRecord& order : batch.records) {
+            Offset& done = database.positions.try_emplace(batch.from, 0).first->second;
+            if (order.offset < done || (leaves_batch && p.is_terminated)) continue;
+            if (marks_first) done = order.offset + 1;
+            p.pause(4_ms);
+            database.rows.push_back(*order.value);
+            done = order.offset + 1;
+          }
+          TRY(member.commit(p.task, {{batch.from, batch.position}}, p.after(5_s)));
+        }
+      }
+      return {};
+    }();
+    member.close(p.task);
+    return result;
+  };
+}
+
+TEST(Sinks, FaultsFallInTheMidstOfABatch) {
+  Database database;
+  const auto cause = [&](bool leaves_batch, bool marks_first) {
+    const Main worker = batch_worker(database, leaves_batch, marks_first);
+    return first_failure(database, Promise::kExactlyOnce, worker).cause;
+  };
+  EXPECT_EQ(cause(true, false), "commit-on-shutdown");
+  EXPECT_EQ(cause(false, true), "position-before-work");
+  EXPECT_EQ(cause(false, false), "");
+}
+
 TEST(Sinks, EveryDamagedRowIsListed) {
   Database database;
   const Outcome outcome =

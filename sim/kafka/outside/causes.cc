@@ -65,8 +65,8 @@ constexpr Diagnosis kLostWorkOrState{
     "Commit an offset only after all effects of its records are stored, also those in memory."};
 constexpr Diagnosis kPositionBeforeWork{
     "position-before-work",
-    "After its restart the application resumed beyond input whose results it had not stored.",
-    "Store its position in the same transaction as the results."};
+    "After its restart the application skipped input whose results it had not stored.",
+    "Store a position, or a mark that a record is done, only with or after its results."};
 constexpr Diagnosis kLostOrRepeated{
     "lost-or-repeated",
     "Either work or state was lost in the crash, or input that was delivered again counted twice.",
@@ -179,9 +179,9 @@ class Detective {
     commit_and_resumption(commit);
     if (commit && is_transactional && commit->transactional_id.empty())
       return &kCommitOutsideTransaction;
-    if (!was_replaced(write->process)) return &kIgnoredWriteError;
     if (!commit && stage_.spec.has_feed && stage_.spec.calm->read.empty())
       return &kAnswerBeforeWrite;
+    if (!was_replaced(write->process)) return &kIgnoredWriteError;
     if (!commit) return write->told != Instant::never() ? &kIgnoredWriteError : &kExitBeforeWrite;
     if (commit->sent > write->told && !write.was_accepted()) return &kIgnoredWriteError;
     return commit->sent > processes_.child(write->process).terminated ? &kCommitOnShutdown
@@ -211,6 +211,9 @@ class Detective {
   const Diagnosis* unwritten() {
     for (const Strike& strike : stage_.story.strikes) {
       if (!strike.request || !was_replaced(strike.request->process)) continue;
+      // It dies amid input that it has not committed, so an early commit is the less likely cause.
+      if (strike.fault.effect == Effect::kCrashes && redelivery() != nullptr)
+        return &kPositionBeforeWork;
       const Clue commit = clues_.last_commit(strike.request->process);
       if (!commit) continue;
       answer(clues_.fetch_of(commit));

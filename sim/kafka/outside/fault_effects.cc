@@ -34,7 +34,8 @@ bool Faults::strike(Task& task, const Armed& armed, const RequestPtr& request) {
       crash("loses power before " + held_frame(*request) + " arrives");
       return false;
     case kCrashes:
-      crash_soon(armed);
+    case kTerminations:
+      end_soon(armed);
       break;
     // The kernel still delivers the bytes of a process that is killed.
     case kAmbush:
@@ -104,7 +105,7 @@ void Faults::arm_again(const Armed& armed) {
 }
 
 // The delays fall evenly on a logarithmic scale, because the length of the work is not known.
-void Faults::crash_soon(const Armed& armed) {
+void Faults::end_soon(const Armed& armed) {
   constexpr int64_t kHundredths[kCrashCount] = {25, 60, 10, 40, 16, 100, 6, 32};
   const Duration delay = *armed.fault.length * kHundredths[armed.repetition] / 100;
   holds_application_ = true;
@@ -112,8 +113,11 @@ void Faults::crash_soon(const Armed& armed) {
     stage_.sleep(task, delay);
     holds_application_ = false;
     if (victim->status || victim->is_signalled()) return;
-    crash(fmt::format("loses power {} after a fetch", print_time(delay)));
     if (armed.repetition + 1 < kCrashCount) arm_again(armed);
+    if (armed.fault.effect == Effect::kCrashes)
+      return crash(fmt::format("loses power {} after a fetch", print_time(delay)));
+    stage_.tell('*', kApp, fmt::format("gets SIGTERM {} after a fetch", print_time(delay)));
+    processes_.stop(task, *victim, kTerminationGrace);
   });
 }
 

@@ -35,6 +35,7 @@ constexpr EffectSyntax kEffects[] = {
     {"delay", "the request waits for the time in for=", true},
     {"zombie", "the application is paused until a second instance commits", true, 30_s},
     {"crashes", "the application dies eight times, each a short time after a fetch", true, 30_ms},
+    {"terminations", "the same with SIGTERM", true, 30_ms},
     {"ambush", "input arrives just before a periodic commit, at which the application dies"},
     {"kill", "the broker is killed", true},
     {"power_cut", "the broker loses power", true},
@@ -98,7 +99,8 @@ const char* flaw_of_fault(const FaultLine& fault, bool has_application) {
   if (fault.aim != Aim::kProduce &&
       (fault.effect == kOvertake || fault.effect == kRefuse || fault.effect == kLoseLeader))
     return "this kind needs on=produce";
-  if (fault.effect == kCrashes && fault.aim != Aim::kFetch) return "this kind needs on=fetch";
+  if ((fault.effect == kCrashes || fault.effect == kTerminations) && fault.aim != Aim::kFetch)
+    return "this kind needs on=fetch";
   if (fault.effect == kAmbush && (fault.aim != Aim::kCommit || fault.count > 1))
     return "this kind needs on=commit, without a count";
   if (fault.effect == kDelay && !fault.length) return "give a time, such as for=15s";
@@ -137,7 +139,7 @@ std::string_view aim_name(Aim aim) { return kAimNames[static_cast<size_t>(aim)];
 bool FaultLine::strikes_application() const {
   using enum Effect;
   return effect == kCrash || effect == kOvertake || effect == kTerminate || effect == kZombie ||
-         effect == kCrashes || effect == kAmbush;
+         effect == kCrashes || effect == kTerminations || effect == kAmbush;
 }
 
 Result<FaultLine> parse_fault_line(std::string_view line, bool has_application) {

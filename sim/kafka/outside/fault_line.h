@@ -21,6 +21,7 @@ enum class Effect : uint8_t {
   kDelay,
   kZombie,
   kCrashes,
+  kTerminations,
   kAmbush,
   // These strike a broker.
   kKill,

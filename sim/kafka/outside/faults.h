@@ -62,7 +62,7 @@ class Faults {
   bool strike(Task& task, const Armed& armed, const RequestPtr& request);
   void strike_broker(Task& task, const Armed& armed, const RequestPtr& request);
   void crash(std::string text);
-  void crash_soon(const Armed& armed);
+  void end_soon(const Armed& armed);
   void arm_again(const Armed& armed);
   bool overtake(Task& task, const Armed& armed, const Request& request);
   void terminate(Task& task, const Armed& armed, const Request& request);

@@ -48,6 +48,7 @@ constexpr PlanRow kPlanRows[] = {
     {"ambush", Aim::kCommit, Which::kFirst, Fits::kTimedSink},
     {"crashes", Aim::kFetch, Which::kFirst, Fits::kSink},
     {"crashes", Aim::kFetch, Which::kFirst, Fits::kSink, " for=150ms"},
+    {"terminations", Aim::kFetch, Which::kFirst, Fits::kSink},
     {"crash", Aim::kCommit, Which::kFirst, Fits::kSink},
     {"crash", Aim::kCommit, Which::kMiddle, Fits::kSink, " after=1"},
     {"crash", Aim::kFetch, Which::kMiddle, Fits::kSink},
@@ -222,8 +223,9 @@ std::vector<std::string> faults_of_seed(const RunSpec& spec, uint64_t seed) {
   std::vector<std::string> choices;
   for (const PlanRow& row : kPlanRows)
     for (const auto& [target, count] : targets_of(row.aim, spec))
-      // These two use up the restarts of a run, or its input.
-      if (row_fits(row, spec) && row.effect != "ambush" && row.effect != "crashes")
+      // These use up the restarts of a run, or its input.
+      if (row_fits(row, spec) && row.effect != "ambush" && row.effect != "crashes" &&
+          row.effect != "terminations")
         choices.push_back(line_of_row(row, target, 1 + random.below(count * 3 / 4)));
   for (const Aim aim : {Aim::kProduce, Aim::kCommit})
     for (const auto& [target, count] : targets_of(aim, spec)) {

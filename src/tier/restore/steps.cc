@@ -31,6 +31,8 @@ ConfigMap configs_of_restored(const TierTopic& topic, bool has_bucket) {
     const std::string& name = config.first;
     // The first name other brokers, and the second would keep restored records out of backups.
     if (name.ends_with(".throttled.replicas") || name == "remote.log.copy.disable") return true;
+    // Whether the relay pays, and can work, depends on the racks of this cluster.
+    if (name == kRelayConfig) return true;
     return !has_bucket &&
            (name == kBackupConfig || name.starts_with("remote.") || name.starts_with("local."));
   });

@@ -118,6 +118,9 @@ class MemoryBudget {
 
   MemoryBudget(Runtime& runtime, ByteCount limit) : runtime_(runtime), limit_(limit) {}
 
+  /// The limit is `bytes` higher than the constructor's from now on.
+  void allow(ByteCount bytes) { limit_ += bytes - std::exchange(allowed_, bytes); }
+
   /// Sets the bytes that `holder` holds; `answers` of them are unsent responses, and `parked` of
   /// them stay for as long as a client likes.
   void hold(Holder& holder, ByteCount bytes, ByteCount answers = 0, Kind kind = kUnproven,
@@ -148,7 +151,8 @@ class MemoryBudget {
 
  private:
   Runtime& runtime_;
-  const ByteCount limit_;
+  ByteCount limit_;
+  ByteCount allowed_ = 0;
   struct Waiter;
   struct Claim;
   ByteCount share_of(Kind kind) const;

@@ -46,6 +46,7 @@ void RaftDeadlines::run(Task& task) {
       driver_.campaigns.request(*g, CampaignQueue::Reason::kTimedOut);
       continue;
     }
+    if (g->relaying != nullptr) Relaying::report_timeouts(*g);
     Effects effects;
     g->raft.tick(now, effects);
     driver_.carry_out(*g, effects);

@@ -192,7 +192,7 @@ class RaftGroup {
   /// taffrail.relay: entries for other racks go through RaftDriver::relay.
   void set_relayed(bool is_relayed);
   /// A relayed leader sends what is on its way again directly, and goes on so for a while.
-  void hurry();
+  void go_direct();
   /// GroupEvents::prepare_step_down(). Every planned change of leader passes here: hand_over(),
   /// step_to_members() and the "transfer" service call it just before they act.
   Result<> prepare_step_down(Urgency urgency);
@@ -312,8 +312,8 @@ class RaftDriver {
   /// Makes the requests that wait for `node`. They count as sent. Returns true if it has stopped
   /// because they had reached `bytes`.
   bool take_relayed(Task& task, BrokerId node, ByteCount bytes, const RelaySink& sink);
-  /// RaftGroup::hurry() of all groups, but only towards `node`.
-  void hurry(BrokerId node);
+  /// RaftGroup::go_direct() of all groups, but only towards `node`.
+  void go_direct(BrokerId node);
   /// Whether entries that arrived now would be dropped.
   bool is_wal_behind() const;
   void on_relayed(const PeerIdentity& from, const Slice& message);

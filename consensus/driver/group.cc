@@ -160,6 +160,7 @@ Result<EntryId> RaftGroup::propose(std::span<Entry> entries) {
   const bool is_held = g.caching.allows(g.log, now);
   if (is_held) g.raft.hold_own();
   d.run_effects(g, effects);
+  if (g.relaying != nullptr) Relaying::relieve(g);
   if (is_held) g.events.on_progress();
   return last.id();
 }
@@ -257,13 +258,13 @@ bool RaftGroup::may_be_replaced() const {
 
 Result<> RaftGroup::prepare_step_down(Urgency urgency) {
   if (urgency == Urgency::kForced || role() != Role::kLeader) return {};
-  if (urgency == Urgency::kOrdered) hurry();
+  if (urgency == Urgency::kOrdered) go_direct();
   return state_->events.prepare_step_down(urgency);
 }
 
 void RaftGroup::transfer_leadership(const ReplicaId& to) {
   RaftGroupState& g = *state_;
-  hurry();
+  go_direct();
   Effects effects;
   if (g.raft.transfer_leadership(to, g.driver.runtime.now(), effects).has_value())
     g.driver.carry_out(g, effects);

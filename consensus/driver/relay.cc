@@ -8,6 +8,8 @@ namespace taffrail {
 namespace {
 
 constexpr size_t kMebibytesBehindMax = 32;
+/// Three quarters of PartitionOptions::uncommitted_max.
+constexpr ByteCount kUncommittedBytesMax = 24_MiB;
 
 }  // namespace
 
@@ -18,12 +20,27 @@ bool Relaying::takes(const RaftGroupState& g, const Raft::AppendPlan& plan) cons
   if (g.opened_term != raft.term() || plan.first <= g.opened_at) return false;
   if (!raft.members_settled() || raft.transferring_to() || !raft.configuration().is_voter(plan.to))
     return false;
-  if (!relay->takes(plan.to.node)) return false;
-  for (const BrokerId node : {kNoBroker, plan.to.node})
-    if (const auto until = direct_until_.find(node);
-        until != direct_until_.end() && g.driver.runtime.now() < until->second)
-      return false;
-  return true;
+  return relay->takes(plan.to.node) && !is_direct(g, kNoBroker) && !is_direct(g, plan.to.node);
+}
+
+bool Relaying::is_direct(const RaftGroupState& g, BrokerId node) const {
+  const auto until = direct_until_.find(node);
+  return until != direct_until_.end() && g.driver.runtime.now() < until->second;
+}
+
+void Relaying::report_timeouts(RaftGroupState& g) {
+  std::vector<BrokerId> silent;
+  const Instant sent_by = g.driver.runtime.now() - g.raft.options().append_timeout;
+  for (const Progress& to : g.raft.progress())
+    if (!to.in_flight.empty() && to.in_flight[0].is_delayed && to.in_flight[0].sent <= sent_by)
+      silent.push_back(to.replica.node);
+  if (AppendRelay* relay = g.driver.owner.relay; relay != nullptr && g.raft.role() == Role::kLeader)
+    for (const BrokerId node : silent) relay->on_timeout(node);
+}
+
+void Relaying::relieve(RaftGroupState& g) {
+  if (g.log.uncommitted_bytes() > kUncommittedBytesMax && !g.relaying->is_direct(g, kNoBroker))
+    go_direct(g);
 }
 
 void Relaying::on_proposed(Term term, std::span<const Entry> entries) {
@@ -48,7 +65,7 @@ void Relaying::on_probed(const RaftGroupState& g, BrokerId node) {
     direct_until_[node] = g.driver.runtime.now() + relay->direct_time();
 }
 
-void Relaying::hurry(RaftGroupState& g, std::optional<BrokerId> node) {
+void Relaying::go_direct(RaftGroupState& g, std::optional<BrokerId> node) {
   if (g.relaying == nullptr || g.raft.role() != Role::kLeader || !g.quarantine.empty()) return;
   g.relaying->on_probed(g, node.value_or(kNoBroker));
   Effects effects;
@@ -59,14 +76,14 @@ void Relaying::hurry(RaftGroupState& g, std::optional<BrokerId> node) {
 void RaftGroup::set_relayed(bool is_relayed) {
   RaftGroupState& g = *state_;
   if (is_relayed == (g.relaying != nullptr)) return;
-  Relaying::hurry(g);
+  Relaying::go_direct(g);
   g.relaying = is_relayed ? std::make_unique<Relaying>(g.log.last_index() + 1) : nullptr;
 }
 
-void RaftGroup::hurry() { Relaying::hurry(*state_); }
+void RaftGroup::go_direct() { Relaying::go_direct(*state_); }
 
-void RaftDriver::hurry(BrokerId node) {
-  for (const auto& [key, group] : state_->groups) Relaying::hurry(*group->state_, node);
+void RaftDriver::go_direct(BrokerId node) {
+  for (const auto& [key, group] : state_->groups) Relaying::go_direct(*group->state_, node);
 }
 
 std::vector<BrokerId> RaftDriver::relayed_nodes() const { return state_->senders.relayed_nodes(); }

@@ -22,8 +22,10 @@ class AppendRelay {
   virtual ~AppendRelay() = default;
   /// Whether it carries requests to this node at present.
   virtual bool takes(BrokerId to) = 0;
-  /// For so long a group that is in a hurry, or a replica that was probed, is served directly.
+  /// For so long a group after go_direct(), or a replica that was probed, is served directly.
   virtual Duration direct_time() const = 0;
+  /// A request that it carried was not answered in time.
+  virtual void on_timeout(BrokerId to) = 0;
   /// RaftDriver::relayed_nodes() is no longer empty.
   virtual void on_waiting() = 0;
   /// A message of the kind kRelay for this shard.
@@ -40,10 +42,16 @@ class Relaying {
   bool takes(const RaftGroupState& g, const Raft::AppendPlan& plan) const;
   void on_proposed(Term term, std::span<const Entry> entries);
   void on_probed(const RaftGroupState& g, BrokerId node);
+  /// Call it before Raft::tick(), which forgets the requests that have timed out.
+  static void report_timeouts(RaftGroupState& g);
+  /// Goes direct before the partition has so many uncommitted bytes that it refuses batches.
+  static void relieve(RaftGroupState& g);
   /// Sends again directly what is on its way to `node`, or to all, and goes on so for a while.
-  static void hurry(RaftGroupState& g, std::optional<BrokerId> node = {});
+  static void go_direct(RaftGroupState& g, std::optional<BrokerId> node = {});
 
  private:
+  bool is_direct(const RaftGroupState& g, BrokerId node) const;
+
   Term term_;
   /// A replica that lacks an earlier entry is too far behind.
   LogIndex first_;

@@ -63,11 +63,11 @@ Result<Chain> serve_transfer(Task& task, DriverState& driver, Slice body) {
   const Term term = g->raft.term();
   const uint64_t incarnation = g->incarnation;
   const ReplicaId target = *heir;
-  Relaying::hurry(*g);
+  Relaying::go_direct(*g);
   TRY(await_keeping_up(task, driver, *g, target));
   g = driver.find(key, incarnation);
   TRY(driver.owner.find(key)->prepare_step_down(urgency));
-  Relaying::hurry(*g);
+  Relaying::go_direct(*g);
   Effects effects;
   TRY(g->raft.transfer_leadership(target, driver.runtime.now(), effects));
   driver.carry_out(*g, effects);

@@ -140,7 +140,9 @@ std::optional<AppendRequest> Raft::make_append(const AppendPlan& plan,
   ++progress.next_serial;
   progress.in_flight.push_back({plan.serial, request.last(), now + delay, delay > Duration{}});
   if (progress.state == Progress::State::kStream) progress.next = request.last() + 1;
-  progress.commit_sent = std::max(progress.commit_sent, std::min(commit_, request.last()));
+  progress.is_delayed = delay > Duration{};
+  if (!progress.is_delayed)
+    progress.commit_sent = std::max(progress.commit_sent, std::min(commit_, request.last()));
   return request;
 }
 
@@ -265,10 +267,15 @@ void Raft::lead_commit(Instant now, Effects& out) {
 void Raft::announce_commit(Progress& progress, Effects& out) {
   // A follower that lacks entries hears of the commit with them, one that is probed with the probe,
   // and one that is not known to hold the entry when its acknowledgement comes.
-  if (progress.state != Progress::State::kStream || progress.next <= log_.last().index) return;
-  if (progress.match < commit_ || progress.commit_sent >= commit_) return;
-  progress.commit_sent = commit_;
-  out.send(progress.replica, CommitNotice{.term = term_, .commit = log_.at(commit_)});
+  // Delayed entries would bring it late, so their receiver hears how much of its log is committed.
+  if (progress.state != Progress::State::kStream) return;
+  const LogIndex known = std::min(progress.match, commit_);
+  if (progress.is_delayed ? known <= log_.known_from()
+                          : progress.next <= log_.last().index || known < commit_)
+    return;
+  if (progress.commit_sent >= known) return;
+  progress.commit_sent = known;
+  out.send(progress.replica, CommitNotice{.term = term_, .commit = log_.at(known)});
 }
 
 bool Raft::members_settled() const {

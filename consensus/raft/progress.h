@@ -37,7 +37,8 @@ struct Progress {
   LogIndex next;  ///< The first entry of the next request.
   /// The replica lost entries, or may have. It is being refilled until it reaches this index.
   LogIndex refilled_at;
-  LogIndex commit_sent;  ///< The highest commit index sent to it.
+  LogIndex commit_sent;     ///< The highest commit index sent to it.
+  bool is_delayed = false;  ///< Its last request was, so the next may be long in coming.
   uint64_t next_serial = 1;
   /// Replies below this serial date from an earlier membership of the same replica.
   uint64_t first_serial = 0;

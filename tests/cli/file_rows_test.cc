@@ -62,6 +62,14 @@ TEST(FileRows, AColumnHasOneType) {
   EXPECT_EQ(rows_in("[1,2]\n[3]\n"), "[1,2]\n[3]\n");
 }
 
+TEST(FileRows, NoRowChangesWithoutANote) {
+  EXPECT_THAT(rows_in("[{\"a\":1}]\n[{\"a\":2}]\n"), testing::HasSubstr("several arrays"));
+  EXPECT_THAT(rows_in("id;v\n1;1.234\n2;999\n"), testing::HasSubstr("marks of thousands"));
+  EXPECT_THAT(rows_in("a,b\n\x1bx,y\n"), testing::HasSubstr("\\u001bx"));
+  EXPECT_THAT(rows_in("name\nann\n\"\"\n\n"),
+              testing::HasSubstr("{\"name\":\"ann\"}\n{\"name\":\"\"}\n|"));
+}
+
 TEST(FileRows, ARowThatCannotBeReadIsNamed) {
   const std::pair<std::string, const char*> cases[] = {
       {"a,b\n\"x\ny\",2\n1,2,3\n4,5\n", "line 4: it has 3 cells"},

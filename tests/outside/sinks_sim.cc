@@ -161,6 +161,30 @@ TEST(Sinks, FaultsFallInTheMidstOfABatch) {
   EXPECT_EQ(cause(false, false), "");
 }
 
+TEST(Sinks, TheRowsOfAnEarlierRunHideNoLoss) {
+  Database database;
+  RunSpec spec = sink_test(Promise::kAtLeastOnce);
+  const Main worker = batch_worker(database, false, true);
+  spec.calm = run_on(database, spec, worker).behaviour;
+  spec.faults = {"crashes on=fetch"};
+  FakeHost host(spec, worker);
+  host.sink_rows = [&] { return database.rows; };
+  EXPECT_THAT(host.pump_to_end().summary, testing::HasSubstr("before the application starts"));
+}
+
+TEST(Sinks, ASlowStartIsAllowedForAtEachRestart) {
+  Database database;
+  RunSpec spec = sink_test(Promise::kExactlyOnce);
+  const Main slow = [worker = batch_worker(database, false, false)](const Process& p) {
+    p.pause(20_s);
+    return worker(p);
+  };
+  spec.calm = run_on(database, spec, slow).behaviour;
+  const Outcome outcome = run_on(database, spec, slow, {"crashes on=fetch"});
+  EXPECT_EQ(outcome.status, Status::kOk) << outcome.summary;
+  EXPECT_GT(outcome.length, spec.timeout);
+}
+
 TEST(Sinks, EveryDamagedRowIsListed) {
   Database database;
   const Outcome outcome =
@@ -235,7 +259,7 @@ TEST(Sinks, AServiceIsStruckWhileItIsFed) {
     EXPECT_THAT(default_plan(spec).faults, testing::Contains(fault));
     EXPECT_EQ(run({fault}, true).cause, answers_first ? "answer-before-write" : "");
     const Outcome given_up = run({fault}, false);
-    EXPECT_EQ(given_up.status, Status::kOk);
+    EXPECT_EQ(given_up.status, Status::kNotStruck);
     EXPECT_THAT(given_up.remarks, testing::Contains(testing::HasSubstr("not judged")));
   }
 }

@@ -106,17 +106,60 @@ TEST(Relay, ReportsItsBypassAndReturns) {
 TEST(Relay, NamesABrokerWithAnotherBucket) {
   Racks site([](uint32_t i, NodeConfig& config) { config.tier.url += "/" + std::to_string(i); });
   ASSERT_EQ(site.create("t"), "");
-  EXPECT_THAT(site.load(12), HasSubstr("cannot read from the bucket"));
+  EXPECT_THAT(site.load(20), HasSubstr("cannot read from the bucket"));
+}
+
+TEST(Relay, BypassesABucketThatIsSlowOrKeepsObjects) {
+  Racks slow;
+  ASSERT_EQ(slow.create("t"), "");
+  slow.load(10);
+  slow.store.latency = 1'200_ms;
+  EXPECT_THAT(slow.load(12), HasSubstr("too slow"));
+  Racks locked;
+  ASSERT_EQ(locked.create("t"), "");
+  locked.load(10);
+  locked.store.held = locked.store.objects.rbegin()->first;
+  EXPECT_THAT(locked.load(140), HasSubstr("AccessDenied"));
+}
+
+TEST(Relay, ForgivesOneSectionThatFails) {
+  Racks site;
+  ASSERT_EQ(site.create("t"), "");
+  site.load(10);
+  site.store.suffer(sim::ObjectStore::Trouble::kMeddle, 400_ms);
+  EXPECT_EQ(site.load(6), "");
+  EXPECT_GT(site.world.noted(*NoteKind::find("tier.relay_give_up")), 0U);
+  const uint64_t before = site.relayed_bytes();
+  site.load(2);
+  EXPECT_GT(site.relayed_bytes(), before);
+}
+
+TEST(Relay, AnOverloadCostsMoneyAndNoRecords) {
+  Racks site;
+  ASSERT_EQ(site.create("t"), "");
+  site.load(10);
+  site.store.latency = 450_ms;
+  site.run([&](Task& task, client::Cluster& at) {
+    const Bench bench{task, at};
+    client::Producer producer(at, {.acks = 0, .idempotent = false, .linger = {}});
+    for (int i = 0; i < 120; ++i) {
+      ASSERT_TRUE(producer.send(task, "t", 0, {"k", std::string(600'000, 'r')}));
+      bench.let_pass(10_ms);
+    }
+    producer.close(task);
+    bench.let_pass(5_s);
+    EXPECT_EQ(client::Admin(at).offsets(task, {"t", 0}, bench.in())->end, Offset(130));
+  });
 }
 
 TEST(RelaySections, OpenOnlyAsTheyWereSealed) {
   Section section;
   section.add({Slice(std::string(40, 'a')), Slice(), Slice(std::string(3, 'b'))});
   section.add({Slice(std::string(32, 'c'))});
-  Notice notice{.kind = Notice::Kind::kStored,
-                .name = std::string(kNameBytes, 'n'),
-                .size_bytes = static_cast<uint32_t>(section.size_bytes),
-                .key = std::string(32, 'k')};
+  tier::relay::Notice notice{.kind = tier::relay::Notice::Kind::kStored,
+                             .name = std::string(kNameBytes, 'n'),
+                             .size_bytes = static_cast<uint32_t>(section.size_bytes),
+                             .key = std::string(32, 'k')};
   std::vector<uint8_t> sealed(section.size_bytes);
   notice.tag = section.seal(notice.key, sealed.data(), [] {});
   notice = decode_notice(encode_notice(notice)).value();

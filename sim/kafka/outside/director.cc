@@ -44,6 +44,8 @@ Director::Director(Stage& stage, Processes& processes, Traffic& traffic, Bridge&
 
 void Director::direct(Task& task) {
   if (!prepare(task)) return;
+  refuse_filled_sinks(task, stage_, processes_);
+  if (stage_.is_over()) return;
   phase_ = nullptr;
   faults_.enable(true);
   if (spec_.seed) stage_.spawn("draws", [this](Task& other) { faults_.draw(other, *spec_.seed); });
@@ -55,13 +57,31 @@ void Director::direct(Task& task) {
     test(task);
   else
     supervise(task);
-  phase_ = "running --sink";
-  read_sinks(task, stage_, processes_);
+  judge_sinks(task);
   if (spec_.is_test && spec_.has_check && !stage_.is_over()) {
     phase_ = "running --check";
     check_ = run_helper(task, Program::kCheck, "--check");
   }
   stage_.end({});
+}
+
+// No request shows the work of a sink that commits no offsets, so it goes on while its rows change.
+void Director::judge_sinks(Task& task) {
+  for (;;) {
+    phase_ = "running --sink";
+    const auto before = std::exchange(stage_.sink_rows, {});
+    read_sinks(task, stage_, processes_);
+    compared_records_.reset();
+    if (stage_.is_over() || !spec_.calm || spec_.calm->requests.contains("commit") ||
+        spec_.calm->read.empty() || stage_.sink_rows == before || restarts_ == kRestartsMax ||
+        !lacks_output())
+      return;
+    auto rows = std::exchange(stage_.sink_rows, {});
+    compared_records_.reset();
+    restart(task);
+    test(task);
+    stage_.sink_rows = std::move(rows);
+  }
 }
 
 bool Director::prepare(Task& task) {
@@ -210,10 +230,9 @@ bool Director::has_repeated_output() {
 }
 
 bool Director::may_write_at_commit() {
-  if (traffic_.stored_commits > 0 || may_lack_output()) return true;
+  if (traffic_.stored_commits > 0 || spec_.is_judged_outside() || may_lack_output()) return true;
   return std::ranges::any_of(spec_.expectations, [&](const Expectation& one) {
-    return !one.is_sink() &&
-           (one.promise == Promise::kLatest || stage_.oracles.committed_records(one.topic) == 0);
+    return one.promise == Promise::kLatest || stage_.oracles.committed_records(one.topic) == 0;
   });
 }
 
@@ -279,6 +298,7 @@ void Director::restart(Task& task) {
   stage_.sleep(task, 100_ms + 300_ms * static_cast<int64_t>(std::min(restarts_, kRestartsMax)));
   evict_members(task, stage_, traffic_, "", true);
   ++restarts_;
+  deadline_ = std::max(deadline_, stage_.now() + spec_.timeout / 2);
   phase_ = nullptr;
   faults_.enable(true);
   stage_.tell(' ', kApp, "starts again");

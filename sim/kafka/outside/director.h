@@ -31,6 +31,7 @@ class Director {
   bool prepare(Task& task);
   void supervise(Task& task);
   void test(Task& task);
+  void judge_sinks(Task& task);
   const Child* run_helper(Task& task, Program program, std::string_view flag);
   /// Waits until the application has exited or seems to be done, or the run is over.
   void watch(Task& task);

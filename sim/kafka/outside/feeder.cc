@@ -137,7 +137,7 @@ void Feeder::run_command(Task& task) {
       !stage_.story.strikes.empty()) {
     stage_.remarks.emplace_back(
         "A run was not judged, because --feed has failed. Make it repeat each request that fails.");
-    stage_.end({.summary = "not judged, because --feed has failed", .is_judged = false});
+    stage_.end({Status::kNotStruck, "not judged, because --feed has failed"});
   } else if (command_->status != 0)
     stage_.end({spec.calm ? Status::kNoVerdict : Status::kUnusable,
                 fmt::format("--feed has failed with status {}", *command_->status), "",

@@ -22,7 +22,6 @@ struct Ending {
   std::string summary = {};
   std::string advice = {};
   uint64_t process = 0;  ///< The process whose output is shown; 0: the application.
-  bool is_judged = true;
 };
 
 class Stage {

@@ -169,7 +169,7 @@ Outcome JournalledRun::judge() {
     ending = {Status::kNoVerdict,
               is_test ? "the run was cut short" : "a limit has ended the checks"};
   conclude(outcome, ending.status, ending.summary, ending.advice);
-  if (is_test && outcome.status == Status::kOk && ending.is_judged) judge_test(outcome);
+  if (is_test && outcome.status == Status::kOk) judge_test(outcome);
   if (outcome.status == Status::kUnusable && !director_.describe_unread_feed().empty())
     outcome.conclusion.push_back(director_.describe_unread_feed());
   if (outcome.status == Status::kOk)

@@ -181,10 +181,11 @@ ProcessOptions Pump::options_for(const Order& order) const {
                                                      : arguments_.check};
   // Its warnings must not become rows, so they are shown only if it fails.
   if (program == Program::kSink)
-    options.arguments = {"/bin/sh", "-c",
-                         R"(exec 3>&1; said=$(/bin/sh -c "$0" 2>&1 >&3) && exit; status=$?; )"
-                         R"(printf '%s\n' "$said"; exit $status)",
-                         order.bytes};
+    options.arguments = {
+        "/bin/sh", "-c",
+        R"(exec 3>&1; said=$({ /bin/sh -c "$0" 2>&1 >&3; echo " $?"; } | tail -c 4096); )"
+        R"(status=${said##* }; [ "$status" = 0 ] || printf '%s\n' "${said% *}"; exit "$status")",
+        order.bytes};
   for (std::string& word : options.arguments)
     word = taffrail::joined(split_at(word, "{brokers}"), brokers);
   // The variables of our own commands are replaced too, so that none leads to a real cluster.

@@ -23,7 +23,7 @@ constexpr StatusWords kStatusWords[] = {
     {Status::kUnended, "timeout", "STUCK", "did not end"},
     {Status::kUnusable, "unusable", "ERROR", "could not be used"},
     {Status::kNoVerdict, "limit", "ERROR", "had no verdict"},
-    {Status::kNotStruck, "missed", "missed", "had a fault that never struck"},
+    {Status::kNotStruck, "missed", "missed", "tested nothing"},
     {Status::kOk, "ok", "ok", "passed"}};
 
 constexpr std::string_view kSuiteStart = "<testsuite name=\"taffrail sim test\"";

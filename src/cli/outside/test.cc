@@ -204,6 +204,8 @@ bool are_runs_apart(const TestArguments& arguments) {
 
 Result<> complete_arguments(TestArguments& arguments) {
   if (arguments.options.jobs == 0 && !are_runs_apart(arguments)) arguments.options.jobs = 1;
+  arguments.options.names_own_directory =
+      !arguments.sinks.empty() || !(arguments.setup + arguments.feed + arguments.check).empty();
   if (arguments.parsed_command.empty())
     return fail(Errc::kInvalid, "give the application's command after --");
   if (arguments.expectations.empty() && arguments.check.empty())

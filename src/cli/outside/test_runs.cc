@@ -34,7 +34,8 @@ class TestRuns {
   bool try_side_by_side(Task& task);
   void compare_calm_runs(Task& task);
   std::vector<PlannedRun> make_plan();
-  Result<> run_all(Task& task, const std::vector<PlannedRun>& plan);
+  /// `first` is the position of the plan's first run in the test.
+  Result<> run_all(Task& task, const std::vector<PlannedRun>& plan, uint64_t first);
   Result<FinishedRun> run_one(Task& task, const PlannedRun& planned, const std::string& title,
                               uint64_t position);
   void try_again(Task& task, ReportedRun& run, const std::string& title);
@@ -49,6 +50,8 @@ class TestRuns {
   JournalStore store_;
   TestReport report_;
   uint32_t jobs_ = std::max(options_.jobs, 1u);
+  /// The runs go side by side, but might share a file that only a fault makes the application read.
+  bool is_tentative_ = false;
   bool halted_ = false;
   bool has_tried_again_ = false;
   std::set<uint64_t> running_;  ///< Positions in the test. The first shows its progress.
@@ -67,7 +70,7 @@ Result<TestReport> TestRuns::run(Task& task) {
     const std::vector<PlannedRun> plan = make_plan();
     report_.planned = plan.size();
     for (const std::string& remark : report_.remarks) print(task, remark + "\n");
-    TRY(run_all(task, plan));
+    TRY(run_all(task, plan, report_.runs.size()));
   }
   report_.interrupted = session_.stop.is_set();
   return std::move(report_);
@@ -75,16 +78,18 @@ Result<TestReport> TestRuns::run(Task& task) {
 
 Result<> TestRuns::make_calm_runs(Task& task) {
   const PlannedRun first{"calm run 1"}, second{"calm run 2"};
-  if (jobs_ > 1) return run_all(task, {first, second});
-  TRY(run_all(task, {first}));
+  if (jobs_ > 1) return run_all(task, {first, second}, 0);
+  TRY(run_all(task, {first}, 0));
   if (!goes_on()) return {};
   const auto& written = report_.runs.at(0).outcome.behaviour.written;
   spec_.first_output = 0;
   for (const sim::outside::Expectation& one : spec_.expectations)
     if (written.contains(one.topic)) *spec_.first_output += written.at(one.topic);
   const bool has_one_run = !spec_.faults.empty() && options_.repeat == 1;
-  if (options_.jobs != 0 || has_one_run || !try_side_by_side(task)) return run_all(task, {second});
+  if (options_.jobs != 0 || has_one_run || !try_side_by_side(task))
+    return run_all(task, {second}, 1);
   jobs_ = kJobsSideBySide;
+  is_tentative_ = !options_.names_own_directory;
   return {};
 }
 
@@ -152,12 +157,12 @@ std::vector<PlannedRun> TestRuns::make_plan() {
   return plan;
 }
 
-Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan) {
+Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan, uint64_t first) {
   for (const PlannedRun& planned : plan) name_width_ = std::max(name_width_, planned.name.size());
-  const uint64_t first = report_.runs.size();
+  const PlannedRun* suspect = nullptr;
   const auto job = [&](Task& own, const PlannedRun& planned) -> Result<> {
-    if (!goes_on()) return {};
     const auto index = static_cast<uint64_t>(&planned - plan.data());
+    if (!goes_on() || report_.runs.contains(first + index)) return {};
     const std::string title =
         spec_.calm ? fmt::format("[{}/{}] {}", index + 1, plan.size(), planned.name) : planned.name;
     running_.insert(first + index);
@@ -170,6 +175,11 @@ Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan) {
     // A signal that has reached only the worker interrupts the test too.
     if (!run && goes_on()) session_.stop.set();
     if (!run || !goes_on()) return {};
+    if (is_tentative_ && is_failure(run->outcome.status)) {
+      suspect = &planned;
+      halted_ = true;
+      return {};
+    }
     if (spec_.calm) run->outcome.behaviour = {};
     if (is_failure(run->outcome.status) && !(options_.keep_going && spec_.calm)) halted_ = true;
     ReportedRun& reported = report_.runs[first + index] = ReportedRun{planned, *std::move(run)};
@@ -178,8 +188,15 @@ Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan) {
     print_result(own, reported);
     return {};
   };
-  const Result<> done =
+  Result<> done =
       for_each_at_once(task, session_.runtime, "outside/job", std::span(plan), jobs_, job);
+  // Only a failure of a run that was alone counts.
+  if (done && suspect != nullptr) {
+    halted_ = is_tentative_ = false;
+    jobs_ = 1;
+    done = job(task, *suspect);
+    if (done) done = run_all(task, plan, first);
+  }
   show_progress(task, "");
   return done;
 }
@@ -229,7 +246,7 @@ Result<FinishedRun> TestRuns::run_one(Task& task, const PlannedRun& planned,
     return goes_on();
   };
   const auto keeps = [&](Status status) {
-    return goes_on() && (options_.keep_journals || is_failure(status));
+    return goes_on() && (is_failure(status) ? !is_tentative_ : options_.keep_journals);
   };
   FinishedRun run = TRY(run_in_worker(task, session_, spec, {on_tick, keeps, store_}));
   // The run itself is content if any fault strikes, but the user has asked for each.

@@ -12,6 +12,7 @@ struct TestOptions {
   std::optional<NumberRange> seeds;
   uint32_t repeat = 1;
   uint32_t jobs = 0;  ///< 0: several, if two calm runs of the application can go side by side.
+  bool names_own_directory = false;  ///< Its commands keep their state in TAFFRAIL_SIM_DIR.
   bool keep_going = false;
   std::string journals = kJournalDirectory;
   bool keep_journals = false;

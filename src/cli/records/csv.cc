@@ -27,6 +27,8 @@ struct CsvRow {
   size_t line = 0;
   std::vector<std::string> cells = {};
 
+  bool is_quoted = false;  ///< It is one quoted cell, which is how an empty one is written.
+
   size_t filled() const {
     return cells.size() - static_cast<size_t>(std::ranges::count(cells, std::string()));
   }
@@ -57,11 +59,12 @@ Result<CsvRow> take_csv_row(TextCursor& text, char separator) {
     std::string cell = is_quoted ? TRY(take_quoted_cell(text)) : std::string();
     const size_t end =
         std::min(text.rest.find_first_of(std::string_view(ends, 3)), text.rest.size());
-    const std::string_view bare = trimmed(text.take(end));
+    const std::string_view bare = without_blanks(text.take(end));
     if (is_quoted && !bare.empty())
       return csv_mistake(row.line, "text follows a quoted cell; within one, write \" as \"\"");
     if (row.cells.size() == kCsvColumnsMax)
       return csv_mistake(row.line, fmt::format("it has more than {} cells", kCsvColumnsMax));
+    row.is_quoted = is_quoted && row.cells.empty();
     row.cells.push_back(is_quoted ? std::move(cell) : std::string(bare));
     if (text.rest.empty() || text.take(1)[0] != separator) return row;
   }
@@ -148,7 +151,7 @@ Result<> CsvTable::survey_rows(TextCursor text) {
   while (columns_[named - 1].name.empty()) --named;
   while (!text.rest.empty()) {
     const CsvRow row = TRY(take_csv_row(text, separator_));
-    if (row.filled() == 0) continue;
+    if (row.filled() == 0 && !(row.is_quoted && columns_.size() == 1)) continue;
     const auto is_surplus = [&] {
       return std::ranges::any_of(std::span(row.cells).subspan(columns_.size()),
                                  [](const std::string& cell) { return !cell.empty(); });
@@ -166,6 +169,8 @@ Result<> CsvTable::survey_rows(TextCursor text) {
         ++column.numbers;
       else if (!std::ranges::all_of(cell, is_digit) && column.others++ == 0)
         column.first_other_line = row.line;
+      column.may_have_thousands |=
+          separator_ == ';' && cell.size() > 4 && cell[cell.size() - 4] == '.';
       column.is_number = column.is_number && is_csv_number(cell);
       column.is_comma_number = column.is_comma_number && separator_ != ',' && !cell.contains('.') &&
                                is_csv_number(with_point(cell));
@@ -197,6 +202,11 @@ Result<CsvTable> CsvTable::open(TextCursor& text, std::span<const std::string> t
       notes.push_back(
           fmt::format("the column {} is text, because it has no plain number in line {}",
                       printable(column.name), column.first_other_line));
+  for (const Column& column : table.columns_)
+    if (column.is_number && column.may_have_thousands && notes.size() < kCsvNotesMax)
+      notes.push_back(
+          fmt::format("points were taken as decimal points in {}, and not as marks of thousands",
+                      printable(column.name)));
   std::vector<std::string> converted;
   for (const Column& column : table.columns_)
     if (column.is_comma_number && !column.is_number) converted.push_back(printable(column.name));
@@ -208,7 +218,7 @@ Result<CsvTable> CsvTable::open(TextCursor& text, std::span<const std::string> t
 std::optional<std::string> CsvTable::next_object(TextCursor& text, size_t& line) const {
   while (!text.rest.empty()) {
     const CsvRow row = take_csv_row(text, separator_).value_or(CsvRow());
-    if (row.filled() == 0) continue;
+    if (row.filled() == 0 && !(row.is_quoted && columns_.size() == 1)) continue;
     line = row.line;
     std::string object;
     for (size_t i = 0; i < columns_.size(); ++i) {

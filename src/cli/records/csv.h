@@ -37,6 +37,7 @@ class CsvTable {
     bool is_number = true;
     bool is_comma_number = true;
     bool is_truth = true;
+    bool may_have_thousands = false;
     size_t numbers = 0;
     size_t others = 0;
     size_t first_other_line = 0;

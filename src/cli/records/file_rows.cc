@@ -106,7 +106,12 @@ Result<> FileRows::choose_format() {
   if (!options_.text_fields.empty())
     return fail(Errc::kInvalid, "it is JSON, whose fields have their own types");
   const std::string_view whole = trimmed(start.rest);
-  if (!whole.starts_with('[') || json_value_length(whole) < whole.size()) return {};
+  if (!whole.starts_with('[')) return {};
+  if (json_value_length(whole) < whole.size()) {
+    if (trimmed(whole.substr(1)).starts_with('{'))
+      notes_.emplace_back("the file has several arrays, and each is one record");
+    return {};
+  }
   if (!whole.ends_with(']'))
     return fail(Errc::kInvalid, "its array is not closed; the file may have been cut off");
   cursor_ = {whole.substr(1, whole.size() - 2), start.line};

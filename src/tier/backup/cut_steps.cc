@@ -29,14 +29,14 @@ void read_start(Partition& partition, Instant now, TierReply& reply) {
 }
 
 // A hold waits for the markers of all topics, which the relay would delay for longer than it lasts.
-void hurry_markers(BrokerContext& broker) {
+void send_markers_directly(BrokerContext& broker) {
   const auto is_transactional = [](const Partition::ProducerView& producer) {
     return producer.open != kNoOffset || producer.coordinator != Term{};
   };
   for (Partition* partition : broker.partitions())
     if (partition->config().is_relayed && partition->is_leader() &&
         std::ranges::any_of(partition->producers(), is_transactional))
-      partition->group()->hurry();
+      partition->group()->go_direct();
 }
 
 bool await_markers(Task& task, BrokerContext& broker, const PartitionKey& key, Instant deadline) {
@@ -57,7 +57,7 @@ TierReply serve_cut_step(Task& task, BrokerContext& broker, const TierRequest& r
   // One slow partition must not cost the answers of the others.
   const Instant give_up = deadline - (deadline - asked) / 4;
   TierReply reply;
-  if (step == Action::kStarts) hurry_markers(broker);
+  if (step == Action::kStarts) send_markers_directly(broker);
   // All holds begin or end before the first wait.
   std::vector<PartitionKey> keys;
   for (const TopicId& topic : request.topics)

@@ -12,6 +12,10 @@ namespace taffrail::tier {
 namespace relay {
 namespace {
 
+/// A request keeps its memory until it is answered. Those that wait for the relay get this much
+/// more on each shard, or they would leave none for the requests to other topics.
+constexpr ByteCount kWaitingBytes = 32_MiB;
+
 class Relay final : public Part, public AppendRelay {
  public:
   explicit Relay(Shard& shard) : shard_(shard), broker_(shard.broker()) {}
@@ -47,7 +51,14 @@ class Relay final : public Part, public AppendRelay {
     scope_.join(task);
   }
 
-  bool takes(BrokerId to) override { return sender_->takes(to); }
+  bool takes(BrokerId to) override {
+    if (!sender_->takes(to)) return false;
+    if (!std::exchange(has_lent_, true))
+      for (uint32_t i = 0; i < broker_.runtime().shard_count(); ++i)
+        broker_.post(ShardId(i), [](BrokerContext& shard) { shard.memory().allow(kWaitingBytes); });
+    return true;
+  }
+  void on_timeout(BrokerId to) override { sender_->on_failure(to, "it does not answer", true); }
   Duration direct_time() const override { return broker_.config().tier.relay.direct_time; }
   void on_waiting() override { sender_->on_waiting(); }
   void on_sender_gone(BrokerId node) override { receiver_->on_sender_gone(node); }
@@ -60,7 +71,10 @@ class Relay final : public Part, public AppendRelay {
       broker_.runtime().log().warn("tier", "a message from broker {} was dropped: {}",
                                    from.replica.node.value, notice.error().text());
     else if (notice->kind == Notice::Kind::kFailed)
-      sender_->on_failure(from.replica.node, as_text(notice->rest));
+      sender_->on_failure(
+          from.replica.node,
+          "it cannot read from the bucket: " + std::string(as_text(notice->rest).substr(0, 500)),
+          false);
     else
       receiver_->on_notice(from, *std::move(notice));
   }
@@ -72,6 +86,7 @@ class Relay final : public Part, public AppendRelay {
   std::optional<RelayStore> store_;
   std::optional<Sender> sender_;
   std::optional<Receiver> receiver_;
+  bool has_lent_ = false;
   Scope scope_;
 };
 

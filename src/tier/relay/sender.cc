@@ -43,20 +43,26 @@ void Sender::on_waiting() {
 }
 
 // Each new attempt may pause the writes again, so a lasting failure is tried less and less often.
-void Sender::on_failure(BrokerId node, std::string_view why) {
+void Sender::on_failure(BrokerId node, std::string_view why, bool is_grave) {
+  const RelayLimits& limits = broker_.config().tier.relay;
+  const Duration least = limits.bypass_time;
+  const Instant now = runtime_.now();
   Outlet& outlet = outlets_[node];
-  if (const Instant now = runtime_.now(); now >= outlet.bypassed_until) {
-    const Duration least = broker_.config().tier.relay.bypass_time;
+  // The sections that were under way at one failure may all fail with it.
+  const bool is_new = !outlet.failed_at || now - *outlet.failed_at > limits.direct_time;
+  const bool is_repeated = is_new && outlet.failed_at &&
+                           now < std::max(*outlet.failed_at, outlet.bypassed_until) + least;
+  if (is_new) outlet.failed_at = now;
+  if ((is_grave || is_repeated) && now >= outlet.bypassed_until) {
     const bool is_lasting = now < outlet.bypassed_until + least;
     outlet.bypass_time =
         std::clamp(is_lasting ? outlet.bypass_time * 2 : least, least, least * kBypassGrowthMax);
     outlet.bypassed_until = now + outlet.bypass_time;
-    outlet.trouble = fmt::format("broker {} cannot read from the bucket: {}", node.value,
-                                 printable(why.substr(0, 500)));
-    runtime_.log().warn("tier", "the relay replicates directly for {} s, because {}",
+    outlet.trouble = fmt::format("broker {} is bypassed, because {}", node.value, printable(why));
+    runtime_.log().warn("tier", "the relay replicates directly for {} s: {}",
                         outlet.bypass_time.ms() / 1000, outlet.trouble);
   }
-  broker_.driver()->hurry(node);
+  broker_.driver()->go_direct(node);
 }
 
 std::vector<std::string> Sender::troubles() const {

@@ -20,8 +20,8 @@ class Sender {
 
   bool takes(BrokerId to);
   void on_waiting();
-  /// The node could not read a section.
-  void on_failure(BrokerId node, std::string_view why);
+  /// A section has not reached the node's Raft. Unless that `is_grave`, a single one is forgiven.
+  void on_failure(BrokerId node, std::string_view why, bool is_grave);
   /// A sentence for each node that gets its entries directly because of that.
   std::vector<std::string> troubles() const;
   void count(TierFigures& figures) const;
@@ -42,6 +42,7 @@ class Sender {
     ByteCount held_bytes = 0;  ///< With the sections that are still being gathered.
     WaitQueue wake;
     bool has_fiber = false;
+    std::optional<Instant> failed_at;
     Instant bypassed_until{};
     Duration bypass_time{};
     std::string trouble;

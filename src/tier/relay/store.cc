@@ -14,7 +14,11 @@ namespace {
 const NoteKind kNoteRelayBypass("tier.relay_bypass");
 const NoteKind kNoteRelaySweep("tier.relay_sweep");
 
+constexpr const char* kTooSlow = "the bucket is too slow";
 constexpr Duration kSlowRequestTime = 10_s;
+/// A bucket that takes longer for each of so many PUTs in a row is bypassed.
+constexpr Duration kUsualPutTime = 1_s;
+constexpr uint32_t kSlowPutsMax = 8;
 constexpr size_t kRemovalsAtOnce = 8;
 
 }  // namespace
@@ -57,8 +61,10 @@ Result<> RelayStore::test(Task& task) {
   TRY(bucket->checksum(task, runtime_.now() + kSlowRequestTime));
   const std::string key = object_key(runtime_.entropy().bytes(kNameBytes));
   TRY(put(task, key, Slice(key)));
-  if (TRY(get(task, key, 0, key.size())) == Slice(key)) return {};
-  return fail(Errc::kCorrupt, "the store does not return what it has just accepted");
+  if (slow_puts_ > 0) return fail(Errc::kTimedOut, kTooSlow);
+  if (TRY(get(task, key, 0, key.size())) != Slice(key))
+    return fail(Errc::kCorrupt, "the store does not return what it has just accepted");
+  return bucket->remove(task, key, runtime_.now() + kSlowRequestTime);
 }
 
 void RelayStore::bypass(const Error& why) {
@@ -83,9 +89,11 @@ Result<> RelayStore::put(Task& task, const std::string& key, Slice bytes) {
   const Instant deadline = runtime_.now() + kRequestTime;
   written_.emplace_back(deadline + limits_.object_life, key);
   Result<> done = bucket->put(task, key, std::move(bytes), deadline);
-  if (done && runtime_.now() > deadline) done = fail(Errc::kTimedOut, "the bucket is too slow");
+  if (done && runtime_.now() > deadline) done = fail(Errc::kTimedOut, kTooSlow);
   failed_puts_ = done ? 0 : failed_puts_ + 1;
-  if (failed_puts_ > 1 && works_ && !task.cancelled()) bypass(done.error());
+  slow_puts_ = runtime_.now() > deadline - kRequestTime + kUsualPutTime ? slow_puts_ + 1 : 0;
+  if ((failed_puts_ > 1 || slow_puts_ >= kSlowPutsMax) && works_ && !task.cancelled())
+    bypass(done ? Error{Errc::kTimedOut, kTooSlow} : done.error());
   return done;
 }
 
@@ -95,10 +103,12 @@ Result<Slice> RelayStore::get(Task& task, const std::string& key, ByteCount posi
   return TRY(bucket->get(task, key, position, size_bytes, runtime_.now() + kRequestTime)).bytes;
 }
 
-// What fails here is left to the sweep.
+// What fails here is left to the sweep. A bucket that refuses removals must get no more objects.
 void RelayStore::remove(Task& task, std::span<const std::string> keys) {
   const auto remove_one = [this](Task& own, const std::string& key) -> Result<> {
-    if (client_->remove(own, key, runtime_.now() + kRequestTime * 2)) ++removed_objects_;
+    const Result<> removed = client_->remove(own, key, runtime_.now() + kRequestTime * 2);
+    if (removed) ++removed_objects_;
+    if (!removed && removed.error().code == Errc::kRefused && works_) bypass(removed.error());
     return {};
   };
   (void)for_each_at_once(task, runtime_, "relay/remove", keys, kRemovalsAtOnce, remove_one,

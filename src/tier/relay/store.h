@@ -49,6 +49,7 @@ class RelayStore {
   Instant test_from_{};
   std::optional<Instant> wanted_at_;
   uint32_t failed_puts_ = 0;  ///< In a row.
+  uint32_t slow_puts_ = 0;    ///< Likewise.
   std::string trouble_;
   std::deque<std::pair<Instant, std::string>> written_;  ///< With the times of their removal.
   uint64_t removed_objects_ = 0;

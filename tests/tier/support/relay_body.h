@@ -12,11 +12,11 @@ inline void read_relayed(ByteView bytes) {
   constexpr size_t kStoredNoticeBytes = 81;
   const size_t size = !bytes.empty() && bytes[0] == 1 ? kStoredNoticeBytes : bytes.size();
   const Slice head(bytes.first(std::min(size, bytes.size())));
-  const Result<Notice> notice = decode_notice(head);
+  const Result<tier::relay::Notice> notice = decode_notice(head);
   if (!notice) return;
   CHECK(encode_notice(*notice).size() + notice->rest.size() == head.size(),
         "a notice has one encoding");
-  if (notice->kind == Notice::Kind::kStored) {
+  if (notice->kind == tier::relay::Notice::Kind::kStored) {
     CHECK(is_object_key(object_key(notice->name)), "a notice names only objects of the relay");
     const auto opened = open_section(*notice, bytes.subspan(size), [] {});
     CHECK(!opened || opened->empty(), "no section can be forged");

@@ -32,7 +32,9 @@ async def serve(
     with contextlib.suppress(OSError), contextlib.closing(writer):
         answers, onward = await asyncio.open_connection("127.0.0.1", target, limit=1 << 20)
         delays = {b"PUT /": ms[0] / 1000, b"GET /": ms[1] / 1000} if ms else None
-        await asyncio.gather(copy(reader, onward, delays), copy(answers, writer, {} if ms else None))
+        await asyncio.gather(
+            copy(reader, onward, delays), copy(answers, writer, {} if ms else None)
+        )
 
 
 async def main() -> None:

@@ -157,6 +157,8 @@ TEST(RelaySections, OpenOnlyAsTheyWereSealed) {
   section.add({Slice(std::string(40, 'a')), Slice(), Slice(std::string(3, 'b'))});
   section.add({Slice(std::string(32, 'c'))});
   tier::relay::Notice notice{.kind = tier::relay::Notice::Kind::kStored,
+                             .from = ShardId(0),
+                             .to = ShardId(0),
                              .name = std::string(kNameBytes, 'n'),
                              .size_bytes = static_cast<uint32_t>(section.size_bytes),
                              .key = std::string(32, 'k')};

@@ -155,11 +155,18 @@ void MirrorJudge::see_expiry(const PartitionKey& key, const std::vector<Offset>&
 void MirrorJudge::check_prefix(const PartitionKey& key, Offset end) {
   const Branch& source = history_.branches(source_of(key))[history_.log(key).source_branch];
   const Branch& log = history_.log(key);
-  // The own record may be deleted, or compaction may have removed both.
+  // The own record may be deleted, or compaction may have removed both. A marker counts as removed,
+  // because no consumer gets it, and the records that it ends are judged at their own offsets.
+  const auto is_hidden = [](const Branch& branch, Offset at) {
+    return branch.find(at)->fate == Item::Fate::kMarker ||
+           branch.is_obsolete(at, /*is_strict=*/true);
+  };
   const auto is_gone = [&](Offset at) {
     if (at < log.start) return true;
-    return history_.topics[key.topic].was_compacted && log.is_obsolete(at, /*is_strict=*/true) &&
-           source.is_obsolete(at, /*is_strict=*/true);
+    const bool are_markers =
+        log.find(at)->fate == Item::Fate::kMarker && source.find(at)->fate == Item::Fate::kMarker;
+    if (are_markers && std::min(log.forget_below, source.forget_below) <= at) return false;
+    return history_.topics[key.topic].was_compacted && is_hidden(log, at) && is_hidden(source, at);
   };
   for (const auto& [at, item] : log.items)
     if (const Item* there = source.find(at);

@@ -270,7 +270,7 @@ void Raft::announce_commit(Progress& progress, Effects& out) {
   // Delayed entries would bring it late, so their receiver hears how much of its log is committed.
   if (progress.state != Progress::State::kStream) return;
   const LogIndex known = std::min(progress.match, commit_);
-  if (progress.is_delayed ? known <= log_.known_from()
+  if (progress.is_delayed ? known < log_.known_from()
                           : progress.next <= log_.last().index || known < commit_)
     return;
   if (progress.commit_sent >= known) return;

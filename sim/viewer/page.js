@@ -182,9 +182,9 @@ function watchPointer() {
 /** The log that the explanation cites most often, or else the one with the most notes. An
  * application's own topics come first. */
 function firstLog() {
-  const cited = lines.map((line) => (line.note === null ? "" : logOf(notes[line.note])));
+  const cited = lines.map((line) => (line.note === null ? line.text.split(/[\s,;:]+/) : [logOf(notes[line.note])]));
   /** @param {string} log */
-  const weight = (log) => cited.filter((one) => one === log).length * notes.length + (notesOfLog.get(log) ?? []).length;
+  const weight = (log) => cited.filter((words) => words.includes(log)).length * notes.length + (notesOfLog.get(log) ?? []).length;
   const logs = [...notesOfLog.keys()];
   const own = logs.filter((log) => run.application?.curves.some(({ name }) => log.startsWith(`${name}-`)));
   return (own.length > 0 ? own : logs).sort((a, b) => weight(b) - weight(a))[0] ?? "";

@@ -221,6 +221,8 @@ TEST(SimReplay, PrintsTheStateAtAMomentWithoutChangingTheRun) {
     EXPECT_THAT(ran.text, HasSubstr(part));
   const Ran plain = run_sim("replay --quiet " + scenario);
   EXPECT_THAT(ran.text, HasSubstr(plain.text.substr(plain.text.find("trace hash"))));
+  EXPECT_THAT(run_sim("replay -o json --state-at 4.5 " + scenario).text,
+              testing::ContainsRegex("\"states\": *\\[[^\"]*\"At 4.500s: n1 serves"));
   EXPECT_THAT(run_sim("replay 3 --break-at 1").text, HasSubstr("gdb --args"));
 }
 

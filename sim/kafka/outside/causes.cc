@@ -182,6 +182,8 @@ class Detective {
     if (!commit && stage_.spec.has_feed && stage_.spec.calm->read.empty())
       return &kAnswerBeforeWrite;
     if (!was_replaced(write->process)) return &kIgnoredWriteError;
+    // Nothing was committed, so the successor has received the input again, and has skipped it.
+    if (!commit && redelivery() != nullptr) return &kPositionBeforeWork;
     if (!commit) return write->told != Instant::never() ? &kIgnoredWriteError : &kExitBeforeWrite;
     if (commit->sent > write->told && !write.was_accepted()) return &kIgnoredWriteError;
     return commit->sent > processes_.child(write->process).terminated ? &kCommitOnShutdown
@@ -204,7 +206,7 @@ class Detective {
     const Behaviour& calm = *stage_.spec.calm;
     if (!has_restarted || !calm.committed.empty()) return nullptr;
     if (!calm.read.empty()) return &kPositionBeforeWork;
-    return stage_.spec.has_feed ? &kAnswerBeforeWrite : nullptr;
+    return stage_.spec.has_feed ? &kAnswerBeforeWrite : &kExitBeforeWrite;
   }
 
   // The missing records never reached the wire.

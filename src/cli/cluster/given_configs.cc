@@ -55,6 +55,10 @@ Result<> check_topic_config_name(const std::string& name) {
       !name.starts_with("streams."))
     return fail(Errc::kInvalid,
                 fmt::format("{} is a config of queues; set it with `taffrail queue alter`", name));
+  if (find_setting(broker_config_keys(), name) != nullptr)
+    return fail(
+        Errc::kInvalid,
+        fmt::format("{} is a config of the cluster; set it with `taffrail cluster config`", name));
   std::vector<std::string> known;
   for (const TopicConfigKey& key : topic_config_keys()) known.emplace_back(key.name);
   return fail(Errc::kInvalid,

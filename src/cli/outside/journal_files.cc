@@ -21,17 +21,19 @@ std::string headline_of(const Outcome& outcome) {
   return outcome.summary.empty() ? "The run ends without a violation" : outcome.summary;
 }
 
-Result<> print_replay(Task& task, Out& out, const std::string& file, const Replay& replay) {
+Result<> print_replay(Task& task, Out& out, const std::string& file, const Replay& replay,
+                      const Fields& states) {
   const sim::RunResult& result = replay.result;
   if (!result.time_line.empty()) TRY(out.say(task, printable_lines(result.time_line)));
-  const Fields fields{{"scenario", file},
-                      {"result", std::string(result_name(replay.outcome.status))},
-                      {"violation", result.violation ? result.violation->line() : "none"},
-                      {"trace hash", result.hash.text()},
-                      {"diverged", replay.diverged},
-                      {"events", static_cast<int64_t>(result.events)},
-                      {"simulated ms", result.simulated.ms()},
-                      {"requests", static_cast<int64_t>(replay.outcome.requests)}};
+  Fields fields{{"scenario", file},
+                {"result", std::string(result_name(replay.outcome.status))},
+                {"violation", result.violation ? result.violation->line() : "none"},
+                {"trace hash", result.hash.text()},
+                {"diverged", replay.diverged},
+                {"events", static_cast<int64_t>(result.events)},
+                {"simulated ms", result.simulated.ms()},
+                {"requests", static_cast<int64_t>(replay.outcome.requests)}};
+  fields.insert(fields.end(), states.begin(), states.end());
   return out.fields(task, fields);
 }
 
@@ -46,7 +48,8 @@ Result<ExitCode> show_replay(Task& task, Session& session, const std::string& fi
                     .shown = view.shown,
                     .recording = needs_notes ? &recording : nullptr,
                     .looks = view.moments != nullptr ? view.moments->looks() : sim::Looks()});
-  if (view.moments != nullptr) TRY(view.moments->report(task, session.out));
+  Fields states;
+  if (view.moments != nullptr) states = TRY(view.moments->report(task, session.out));
   sim::resolve_aliases(recording, nullptr);
   if (!view.html.empty()) {
     const sim::PageHead head{
@@ -68,7 +71,7 @@ Result<ExitCode> show_replay(Task& task, Session& session, const std::string& fi
     const bool is_whole = !text.empty() && replay.outcome.status == Status::kBroken;
     TRY(session.out.raw(task, is_whole ? text : headline_of(replay.outcome) + "\n" + text));
   } else {
-    TRY(print_replay(task, session.out, file, replay));
+    TRY(print_replay(task, session.out, file, replay, states));
   }
   if (replay.diverged) {
     TRY(session.out.note(

@@ -48,13 +48,16 @@ Result<> Moments::choose(const std::vector<std::string>& states,
   return fail(Errc::kInvalid, "--break-at needs a debugger: put `gdb --args` before this command");
 }
 
-Result<> Moments::report(Task& task, Out& out) const {
+Result<Fields> Moments::report(Task& task, Out& out) const {
+  Texts states;
   for (const auto& [at, state] : seen_)
     if (!state)
       TRY(out.note(task, fmt::format("warning: the run ends before {}", sim::seconds_text(at))));
     else if (!state->empty())
-      TRY(out.json() ? out.note(task, *state) : out.raw(task, *state + "\n"));
-  return {};
+      states.push_back(*state);
+  if (out.json() && !states.empty()) return Fields{{"states", states}};
+  for (const std::string& state : states) TRY(out.raw(task, state + "\n"));
+  return Fields();
 }
 
 }  // namespace taffrail::cli

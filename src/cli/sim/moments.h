@@ -21,8 +21,9 @@ class Moments {
   Result<> choose(const std::vector<std::string>& states, const std::vector<std::string>& breaks);
   /// For RunOptions::looks. They refer to this object.
   const sim::Looks& looks() const { return looks_; }
-  /// Prints the states, and warns of each moment that the run has not reached.
-  Result<> report(Task& task, Out& out) const;
+  /// Prints the states, or returns them as a field if the output is JSON. Warns of each moment that
+  /// the run has not reached.
+  Result<Fields> report(Task& task, Out& out) const;
 
  private:
   sim::Looks looks_;

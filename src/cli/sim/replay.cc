@@ -86,7 +86,7 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
                                                .shown = {arguments.nodes, arguments.about, from},
                                                .recording = checks_nodes ? &recording : nullptr,
                                                .looks = moments.looks()});
-  TRY(moments.report(task, session.out));
+  const Fields states = TRY(moments.report(task, session.out));
   TRY(session.out.say(task, report.time_line));
   for (const uint32_t node : arguments.nodes)
     if (checks_nodes && (node == 0 || node > recording.machines.size()))
@@ -112,6 +112,7 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
   };
   for (const auto& [name, detail] : report.details)
     fields.emplace_back(name, std::visit([](const auto& value) { return Value(value); }, detail));
+  fields.insert(fields.end(), states.begin(), states.end());
   TRY(session.out.fields(task, fields));
   return report.violation ? ExitCode::kViolated : ExitCode::kOk;
 }

@@ -32,6 +32,7 @@ bool Sender::takes(BrokerId to) {
   const BrokerRecord* own = image.find_broker(broker_.id());
   const BrokerRecord* other = image.find_broker(to);
   if (own == nullptr || other == nullptr || own->rack == other->rack) return false;
+  if (own->rack.value_or("").empty() || other->rack.value_or("").empty()) return false;
   return store_.works() && other->settings.contains(kBucketSetting) &&
          runtime_.now() >= outlets_[to].bypassed_until;
 }

@@ -222,7 +222,7 @@ TEST(SimReplay, PrintsTheStateAtAMomentWithoutChangingTheRun) {
   const Ran plain = run_sim("replay --quiet " + scenario);
   EXPECT_THAT(ran.text, HasSubstr(plain.text.substr(plain.text.find("trace hash"))));
   EXPECT_THAT(run_sim("replay -o json --state-at 4.5 " + scenario).text,
-              testing::ContainsRegex("\"states\": *\\[[^\"]*\"At 4.500s: n1 serves"));
+              testing::ContainsRegex("\"state\": *\"At 4.500s: n1 serves"));
   EXPECT_THAT(run_sim("replay 3 --break-at 1").text, HasSubstr("gdb --args"));
 }
 

@@ -49,14 +49,14 @@ Result<> Moments::choose(const std::vector<std::string>& states,
 }
 
 Result<Fields> Moments::report(Task& task, Out& out) const {
-  Texts states;
+  std::string states;
   for (const auto& [at, state] : seen_)
     if (!state)
       TRY(out.note(task, fmt::format("warning: the run ends before {}", sim::seconds_text(at))));
     else if (!state->empty())
-      states.push_back(*state);
-  if (out.json() && !states.empty()) return Fields{{"states", states}};
-  for (const std::string& state : states) TRY(out.raw(task, state + "\n"));
+      states += *state + "\n";
+  if (out.json() && !states.empty()) return Fields{{"state", states}};
+  if (!states.empty()) TRY(out.raw(task, states));
   return Fields();
 }
 

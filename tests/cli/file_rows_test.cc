@@ -65,9 +65,9 @@ TEST(FileRows, AColumnHasOneType) {
 TEST(FileRows, NoRowChangesWithoutANote) {
   EXPECT_THAT(rows_in("[{\"a\":1}]\n[{\"a\":2}]\n"), testing::HasSubstr("several arrays"));
   EXPECT_THAT(rows_in("id;v\n1;1.234\n2;999\n"), testing::HasSubstr("marks of thousands"));
-  EXPECT_THAT(rows_in("a,b\n\x1bx,y\n"), testing::HasSubstr("\\u001bx"));
+  EXPECT_THAT(rows_in("a,b\n\x1bx,y\n"), testing::HasSubstr("\\u001Bx"));
   EXPECT_THAT(rows_in("name\nann\n\"\"\n\n"),
-              testing::HasSubstr("{\"name\":\"ann\"}\n{\"name\":\"\"}\n|"));
+              testing::HasSubstr("{\"name\":\"ann\"}\n{\"name\":null}\n|"));
 }
 
 TEST(FileRows, ARowThatCannotBeReadIsNamed) {

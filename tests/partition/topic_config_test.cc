@@ -78,8 +78,8 @@ TEST(TopicConfigTable, HoldsEveryKeyOfKafka) {
                            "follower.replication.throttled.replicas",
                            "errors.deadletterqueue.group.enable"})
     EXPECT_NE(find_topic_config_key(name), nullptr) << name;
-  // The others are Confluent's four keys of validation, six of taffrail.* and write.caching.
-  EXPECT_EQ(topic_config_keys().size(), 37u + 11u);
+  // The others are Confluent's four keys of validation, seven of taffrail.* and write.caching.
+  EXPECT_EQ(topic_config_keys().size(), 37u + 12u);
 }
 
 TEST(TopicConfigTable, RetiredKeysAreKnownAndNotInTheTable) {

@@ -92,6 +92,23 @@ TEST(Relay, LeavesNeitherReadableRecordsNorAnArchiveAndPaysOnlyForLargeSections)
   EXPECT_TRUE(site.store.objects.empty());
 }
 
+TEST(Relay, SweepsAfterItsLastUseAndThenLeavesTheBucketAlone) {
+  Racks site;
+  ASSERT_EQ(site.create("t"), "");
+  site.load(10);
+  const auto left = *site.store.objects.begin();
+  site.run([&](Task& task, client::Cluster& at) {
+    EXPECT_TRUE((Bench{task, at}.alter("t", "taffrail.relay", "false")));
+  });
+  site.world.run_for(70_s);
+  site.store.objects.insert(left);
+  site.world.run_for(3_s * 3600);
+  EXPECT_TRUE(site.store.objects.empty());
+  const uint64_t requests = site.store.requests;
+  site.world.run_for(4000_s);
+  EXPECT_EQ(site.store.requests, requests);
+}
+
 TEST(Relay, ReportsItsBypassAndReturns) {
   Racks site;
   ASSERT_EQ(site.create("t"), "");

@@ -28,7 +28,7 @@ RelayStore::RelayStore(Shard& shard, Scope& scope)
       runtime_(shard.broker().runtime()),
       limits_(shard.broker().config().tier.relay),
       scope_(scope) {
-  if (runtime_.shard() == ShardId(0) && !shard.broker().config().tier.url.empty())
+  if (!shard.broker().config().tier.url.empty())
     runtime_.spawn(scope_, "relay/sweeps", [this](Task& task) { run_sweeps(task); });
 }
 
@@ -86,6 +86,7 @@ std::string RelayStore::trouble() const { return was_wanted_lately() ? trouble_ 
 // One slow PUT in some hundreds is normal, and only costs its own bytes.
 Result<> RelayStore::put(Task& task, const std::string& key, Slice bytes) {
   s3::Client* bucket = TRY(client());
+  used_at_ = runtime_.now();
   const Instant deadline = runtime_.now() + kRequestTime;
   written_.emplace_back(deadline + limits_.object_life, key);
   Result<> done = bucket->put(task, key, std::move(bytes), deadline);
@@ -100,6 +101,7 @@ Result<> RelayStore::put(Task& task, const std::string& key, Slice bytes) {
 Result<Slice> RelayStore::get(Task& task, const std::string& key, ByteCount position,
                               ByteCount size_bytes) {
   s3::Client* bucket = TRY(client());
+  used_at_ = runtime_.now();
   return TRY(bucket->get(task, key, position, size_bytes, runtime_.now() + kRequestTime)).bytes;
 }
 
@@ -144,10 +146,17 @@ Result<> RelayStore::sweep(Task& task) {
   });
 }
 
-// A topic may be relayed only between two sweeps, so they do not depend on the configs.
+// A cluster that does not use its bucket sends it no requests. The shards that have taken part in
+// the relay therefore sweep after it, for the sake of those that have crashed.
 void RelayStore::run_sweeps(Task& task) {
-  while (runtime_.sleep_for(task, limits_.sweep_interval))
-    if (backup::leading_term(shard_.broker()) != Term{}) (void)sweep(task);
+  BrokerContext& broker = shard_.broker();
+  while (runtime_.sleep_for(task, limits_.sweep_interval)) {
+    const bool is_due =
+        broker.tiers().is_in_use()
+            ? runtime_.shard() == ShardId(0) && backup::leading_term(broker) != Term{}
+            : used_at_ && runtime_.now() - *used_at_ < limits_.sweep_interval * 3;
+    if (is_due) (void)sweep(task);
+  }
 }
 
 void RelayStore::count(TierFigures& figures) const {

@@ -48,6 +48,7 @@ class RelayStore {
   bool is_testing_ = false;
   Instant test_from_{};
   std::optional<Instant> wanted_at_;
+  std::optional<Instant> used_at_;
   uint32_t failed_puts_ = 0;  ///< In a row.
   uint32_t slow_puts_ = 0;    ///< Likewise.
   std::string trouble_;

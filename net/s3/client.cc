@@ -60,7 +60,17 @@ class HttpBucket final : public Client {
 
   Result<> put(Task& task, const std::string& key, Slice bytes, Instant deadline) override {
     const std::string kind = TRY(checksum(task, deadline));
-    Call call = upload(key, bytes, checksum_header(task, kind, bytes));
+    return store(task, upload(key, bytes, {checksum_header(task, kind, bytes)}), deadline);
+  }
+
+  Result<> put_sealed(Task& task, const std::string& key, Slice bytes, Instant deadline) override {
+    if (TRY(checksum(task, deadline)) != "MD5") return put(task, key, std::move(bytes), deadline);
+    return store(task, upload(key, std::move(bytes), {}), deadline);
+  }
+
+  Result<> store(Task& task, Call call, Instant deadline) {
+    const std::string key = call.key;
+    const Slice bytes = call.body;
     const Result<> done = perform(task, call, deadline);
     if (done || done.error().code != Errc::kRefused) return done;
     // A store that writes no name twice also refuses the repetition of a PUT whose reply was lost.
@@ -170,8 +180,8 @@ class HttpBucket final : public Client {
     return header;
   }
 
-  Call upload(std::string key, Slice bytes, http::Header sum) const {
-    Call call{"PUT", std::move(key), {}, {std::move(sum)}, std::move(bytes)};
+  Call upload(std::string key, Slice bytes, std::vector<http::Header> sums) const {
+    Call call{"PUT", std::move(key), {}, std::move(sums), std::move(bytes)};
     if (!options_.encryption.empty())
       call.headers.push_back({kEncryptionHeader, options_.encryption});
     if (!options_.encryption_key.empty())
@@ -186,7 +196,7 @@ class HttpBucket final : public Client {
   Result<bool> is_enforced(Task& task, std::string_view kind, Instant deadline) {
     const Slice bytes(probe_);
     const std::string name = next_probe();
-    Call right = upload(name, bytes, checksum_header(task, kind, bytes));
+    Call right = upload(name, bytes, {checksum_header(task, kind, bytes)});
     TRY(perform(task, right, deadline));
     if (!options_.encryption.empty() && right.encryption != options_.encryption) {
       (void)remove(task, name, deadline);
@@ -195,7 +205,7 @@ class HttpBucket final : public Client {
       return fail(Errc::kUnsupported, trouble_);
     }
     const std::string other = next_probe();
-    Call wrong = upload(other, bytes, checksum_header(task, kind, bytes.sub(0, 1)));
+    Call wrong = upload(other, bytes, {checksum_header(task, kind, bytes.sub(0, 1))});
     wrong.expects_digest_error = true;
     TRY(perform(task, wrong, deadline));
     return is_digest_error(wrong.code);

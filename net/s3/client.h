@@ -14,6 +14,9 @@ class Client : public Bucket {
   /// The checksum that the store enforces: "CRC-32C" or "MD5". The first call, or the first put(),
   /// tries right and wrong checksums on an object "probe-RANDOM". Errors: as put().
   virtual Result<std::string> checksum(Task& task, Instant deadline) = 0;
+  /// As put(), for bytes that their reader authenticates. It spares the costly checksum MD5.
+  virtual Result<> put_sealed(Task& task, const std::string& key, Slice bytes,
+                              Instant deadline) = 0;
   /// Closes the connections that have not been used for a while. The client has no fiber.
   virtual void close_idle() = 0;
   /// Why requests fail; empty once one has succeeded.

@@ -89,7 +89,7 @@ Result<> RelayStore::put(Task& task, const std::string& key, Slice bytes) {
   used_at_ = runtime_.now();
   const Instant deadline = runtime_.now() + kRequestTime;
   written_.emplace_back(deadline + limits_.object_life, key);
-  Result<> done = bucket->put(task, key, std::move(bytes), deadline);
+  Result<> done = bucket->put_sealed(task, key, std::move(bytes), deadline);
   if (done && runtime_.now() > deadline) done = fail(Errc::kTimedOut, kTooSlow);
   failed_puts_ = done ? 0 : failed_puts_ + 1;
   slow_puts_ = runtime_.now() > deadline - kRequestTime + kUsualPutTime ? slow_puts_ + 1 : 0;

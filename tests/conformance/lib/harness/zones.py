@@ -6,6 +6,7 @@ import re
 import secrets
 import subprocess
 import sys
+import tempfile
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -74,7 +75,8 @@ class Zones(Cluster):
 
 @contextlib.contextmanager
 def zones(binary: str, home: str) -> Iterator[tuple[Zones, Store]]:
-    with Store(home) as store:
+    # A distant store does not share the brokers' disk.
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as memory, Store(memory) as store:
         cluster = Zones(binary, home, store)
         with cluster.meter, contextlib.ExitStack() as stack:
             stack.callback(cluster.stop)

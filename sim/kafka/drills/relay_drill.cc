@@ -74,7 +74,10 @@ Result<> RelayRun::write(Client& c, int32_t partition) {
                                      .request_timeout = 8_s});
   std::deque<std::pair<client::Delivery, std::string>> flying;
   const auto settle = [&]() -> Result<> {
-    acknowledged_[partition][TRY(flying.front().first.wait(c.task))] = flying.front().second;
+    const Offset offset = TRY(flying.front().first.wait(c.task));
+    if (!acknowledged_[partition].emplace(offset, flying.front().second).second)
+      blame(violated("I-D15 relayed acks", "offset {} of partition {} is acknowledged twice",
+                     offset.value, partition));
     longest_pause_ = std::max(
         longest_pause_, world_.now() - std::exchange(last_acknowledged_[partition], world_.now()));
     flying.pop_front();
@@ -194,6 +197,10 @@ void RelayRun::fail_bucket() {
 // Followers notice the end of a process at once, and need not wait for their election timeout.
 void RelayRun::kill_leader() {
   world_.run_for(1_ms * draws_.draw_between(0, 250, "when"));
+  // The store answers a request just after the kill, so that a section may arrive in the election.
+  const uint64_t requests = store_.requests;
+  (void)world_.run_until([&] { return store_.requests > requests; }, 1_s);
+  world_.run_for(store_.latency - 1_ms * draws_.draw_between(1, 4, "before the response"));
   const PartitionKey key = key_of(0);
   const std::optional<uint32_t> victim = cluster_.leader_of(key);
   if (!victim) return;

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <rapidcheck/gtest.h>
 
+#include "api/tiers.h"
 #include "tier/support/relay_body.h"
 #include "tier/support/ways_back.h"
 

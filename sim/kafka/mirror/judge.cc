@@ -157,16 +157,24 @@ void MirrorJudge::check_prefix(const PartitionKey& key, Offset end) {
   const Branch& log = history_.log(key);
   // The own record may be deleted, or compaction may have removed both. A marker counts as removed,
   // because no consumer gets it, and the records that it ends are judged at their own offsets.
-  const auto is_hidden = [](const Branch& branch, Offset at) {
-    return branch.find(at)->fate == Item::Fate::kMarker ||
-           branch.is_obsolete(at, /*is_strict=*/true);
+  // So does a tombstone whose key has no value in the other log, where it might have expired.
+  const auto is_hidden = [end](const Branch& branch, Offset at, const Branch& other) {
+    const Item& item = *branch.find(at);
+    if (item.fate == Item::Fate::kMarker || branch.is_obsolete(at, /*is_strict=*/true)) return true;
+    return item.fate == Item::Fate::kCommitted && !item.record.value &&
+           std::ranges::none_of(other.items, [&](const auto& one) {
+             return one.first >= other.start && one.first < end && one.second.record.value &&
+                    one.second.record.key == item.record.key &&
+                    !other.is_obsolete(one.first, /*is_strict=*/true);
+           });
   };
   const auto is_gone = [&](Offset at) {
     if (at < log.start) return true;
     const bool are_markers =
         log.find(at)->fate == Item::Fate::kMarker && source.find(at)->fate == Item::Fate::kMarker;
     if (are_markers && std::min(log.forget_below, source.forget_below) <= at) return false;
-    return history_.topics[key.topic].was_compacted && is_hidden(log, at) && is_hidden(source, at);
+    return history_.topics[key.topic].was_compacted && is_hidden(log, at, source) &&
+           is_hidden(source, at, log);
   };
   for (const auto& [at, item] : log.items)
     if (const Item* there = source.find(at);

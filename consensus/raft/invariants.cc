@@ -201,7 +201,8 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
            first.old_voters == real.old_voters;
   };
   if (const auto* there = membership_at(raft.log().prefix().index);
-      there && first != there->value && !misses_only_learners(there->value) &&
+      there && raft.log().prefix().index <= committed() && first != there->value &&
+      !misses_only_learners(there->value) &&
       !(replica.overruled && first.old_voters == there->value.voters)) {
     return with_commit(violated("I-R12 snapshots",
                                 "the log of {} begins after entry {} with the members \"{}\", but "
@@ -509,6 +510,8 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
   const bool is_given_up = replica.overruled && log.prefix().index == raft.commit();
   if (is_new && !replica.durable_log && !is_given_up)
     if (auto wrong = check_claimed(raft, replicas)) return wrong;
+  // After a loss, a snapshot may cover changes of the members that were never seen.
+  if (log.prefix().index > committed()) memberships_.clear();
   for (const LogView::Membership& membership : log.memberships())
     if (membership.index > committed_.last().index && membership.index > log.prefix().index &&
         membership.index <= raft.commit())

@@ -50,6 +50,27 @@ Slice comparable_producers(ProducerTable table, Offset start) {
   return Slice(out.view());
 }
 
+// A compacted file has no aborted records, so a range counts from its first batch after the file.
+// A replica that took its state from one which had compacted further knows no more than that.
+Slice comparable_after_file(ProducerTable table, Offset end, const AppliedLog& history) {
+  ByteWriter out;
+  for (const AbortedRange& range : table.aborted().all())
+    for (const auto& [index, entry] : history) {
+      if (entry.meta.kind != EntryKind::kBatch) continue;
+      const BatchView batch = *BatchView::of(entry.payload);
+      if (batch.base_offset() >= range.marker) break;
+      if (batch.base_offset() < std::max(end, range.first) || batch.is_control() ||
+          batch.producer_id() != range.producer)
+        continue;
+      for (const int64_t field :
+           {range.producer.value, batch.base_offset().value, range.marker.value})
+        out.i64(field);
+      break;
+    }
+  out.bytes(comparable_producers(std::move(table), Offset(INT64_MAX)).view());
+  return Slice(out.view());
+}
+
 // A topic's policy may have changed since some of its replicas compacted their logs.
 bool was_compacted(const SimCluster& cluster, const Partition& partition) {
   for (uint32_t i = 0; i < cluster.broker_count(); ++i)
@@ -299,7 +320,9 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
     stable = std::max(stable, range.stable);
   }
   const Offset from = std::max(start, partition.log().prefix_offset());
-  if (comparable_producers(replayed, from) == comparable_producers(live, from)) return std::nullopt;
+  if (comparable_producers(replayed, from) == comparable_producers(live, from) ||
+      comparable_after_file(replayed, from, history) == comparable_after_file(live, from, history))
+    return std::nullopt;
   return other_producers(broker, live, replayed);
 }
 

@@ -98,6 +98,8 @@ Result<Backup*> BackingUp::back_up(bool keeps) {
   for (const auto& [key, end] : ends) {
     const Topic& topic = history_.topics[key.topic];
     if (topic.uploaded_since >= asked || topic.is_doomed) continue;
+    // The brokers were starting from old disks, which lack the partition.
+    if (history_.losses > 0 && (!topic.exists || key.partition >= topic.partitions)) continue;
     if (const TierPartition* entry = backup.find(key); entry == nullptr || entry->end < end)
       object(history_.at(violated(kWholeBackup, "the backup {} ends before the earlier offset {}",
                                   made.id, end.value - 1),

@@ -164,17 +164,23 @@ class BackupReader::Finder {
     return find_row(newest_->value()->rows, at, footers_);
   }
 
-  // The footer of a tail does not know the outcomes of its transactions.
+  // The footer of a tail does not know the outcomes of its transactions. An interrupted upload
+  // leaves objects that overlap those of the next, so one that ends later may begin earlier.
   Result<Found> search(Offset at) {
+    constexpr size_t kOverlappingMax = 64;
     if (!listed_) TRY(list());
-    for (auto id = std::ranges::upper_bound(*listed_, at, {}, &ObjectId::end); id != listed_->end();
-         ++id) {
+    Offset next = of_.end;
+    size_t passed = 0;
+    for (auto id = std::ranges::upper_bound(*listed_, at, {}, &ObjectId::end);
+         id != listed_->end() && passed < kOverlappingMax; ++id) {
       const auto footer = footers_(*id);
       if (!footer && means_damage(footer.error())) continue;
       const Offset base = TRY(footer)->rows.back().base;
-      return base <= at ? found_in(*footer, at) : Found{nullptr, base, *table_loss};
+      if (base <= at) return found_in(*footer, at);
+      next = std::min(next, base);
+      ++passed;
     }
-    return Found{nullptr, of_.end, *table_loss};
+    return Found{nullptr, next, *table_loss};
   }
 
   Result<> list() {

@@ -337,13 +337,6 @@ void WhiteBox::attach(Partition* partition) {
   };
 }
 
-void WhiteBox::Group::restart_checks(std::optional<LogIndex> cut) {
-  // A second loss may follow before any replica shows the remaining entries as committed again.
-  checker = cut ? checker.before(*cut) : GroupChecker();
-  if (!cut) return;
-  std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
-}
-
 WhiteBox::Commits WhiteBox::commits() const {
   Commits all;
   for (const auto& [key, group] : groups_) all[key] = group.checker.committed();
@@ -360,27 +353,6 @@ void WhiteBox::rewind(const Commits& then) {
     fresh.restart_checks(from);
     group = std::move(fresh);
   }
-}
-
-void WhiteBox::Group::forget(const ReplicaId& replica) {
-  checker.forget(replica);
-  claimed.erase(replica);
-  on_medium.erase(replica);
-  promised.erase(replica);
-  last.erase(replica.node);
-}
-
-void WhiteBox::Group::note_departed(const Assignment& assignment) {
-  if (assignment.finished.empty()) return;
-  for (const auto& [id, stay] : joined)
-    if (!holds(assignment.finished, id) && !holds(assignment.moving, id)) departed.insert(id);
-}
-
-void WhiteBox::Group::omit_departed(std::vector<ReplicaView>& views) {
-  if (departed.empty()) return;
-  for (const ReplicaView& view : views)
-    if (view.raft->leader()) departed.erase(view.id);
-  std::erase_if(views, [&](const ReplicaView& view) { return departed.contains(view.id); });
 }
 
 // Only the replacement of a lost entry may have another term.
@@ -415,6 +387,16 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   }
   if (losses_.is_revived(key.topic)) return;
   Group& group = groups_[key];
+  // The trash may declare the tail of a deleted topic committed. A broker that restarts opens that
+  // log until its metadata has caught up, and serves no client meanwhile.
+  const auto has_restarted = [&](const ReplicaView& view) {
+    const auto seen = group.last.find(view.id.node);
+    return seen != group.last.end() && seen->second.first != view.incarnation;
+  };
+  if (std::ranges::any_of(views_, has_restarted))
+    if (const Controller* newest = cluster_.newest_controller();
+        newest != nullptr && newest->image().removals().find(key.topic) != nullptr)
+      return;
   group.checker.set_time(cluster_.world().now());
   if (auto& [since, steps] = group.idle_steps;
       sent != nullptr || cluster_.world().now() > since + 100_ms ||

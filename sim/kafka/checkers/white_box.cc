@@ -468,6 +468,9 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
           cluster_.world().now() + raft.options().election_timeout_max * 5;
     if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
     LogIndex from = agreed_up_to(log, group.checker.committed_log()) + 1;
+    // After a rewind the checker has yet to see which of the first leader's entries were committed.
+    if (group.leaderships.size() == 1 && from > group.checker.committed())
+      from = std::max(from, log.last().index + 1);
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);

@@ -161,6 +161,14 @@ void History::check_writes() {
     const Item* item = place == nullptr ? nullptr : log(place->key).find(*place);
     if (!item || item->fate != (is_committed ? Item::Fate::kAborted : Item::Fate::kCommitted))
       continue;
+    // The answer was about another attempt, which a loss has taken together with its commit.
+    const auto has_committed_another = [&](const Branch& lost) {
+      return std::ranges::any_of(lost.items, [&](const auto& one) {
+        return one.first != place->offset && one.second.fate == Item::Fate::kCommitted &&
+               lost.find({place->key, one.first, place->beginning}) != nullptr;
+      });
+    };
+    if (is_committed && std::ranges::any_of(branches(place->key), has_committed_another)) continue;
     if (is_committed && item->is_broken && excuse("a broken transaction")) continue;
     blame(at(violated(names.unwritten, "the writer of offset {} was told that it was {}",
                       place->offset.value, is_committed ? "committed" : "refused or aborted"),

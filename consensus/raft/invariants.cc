@@ -87,6 +87,14 @@ Violation log_mismatch(const ReplicaView& a, const ReplicaView& b, LogIndex same
       .seen(at_node(b.id), entry_text(b.raft->log(), apart));
 }
 
+// A repair may move the prefix past a damaged entry that changed only the learners. That has no
+// effect once a later membership is committed.
+bool misses_only_learners(const Raft& raft, const Configuration& real) {
+  const auto known = raft.log().memberships();
+  return known.size() > 1 && known[1].index <= raft.commit() &&
+         known[0].value.voters == real.voters && known[0].value.old_voters == real.old_voters;
+}
+
 }  // namespace
 
 LogIndex agreed_up_to(const LogView& a, const LogView& b) {
@@ -185,32 +193,26 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
       term && std::pair(*term, durable) > std::pair(seen.claim.term, seen.claim.index))
     seen.claim = {durable, *term};
 
-  if (raft.log().prefix().index > raft.commit()) {
+  const LogIndex prefix = raft.log().prefix().index;
+  if (prefix > raft.commit()) {
     return violated("I-R12 snapshots",
                     "{} has dropped the entries up to {}, but has committed only up to {}",
-                    at_node(replica.id), raft.log().prefix().index.value, raft.commit().value)
-        .about(at_entry(raft.log().prefix().index));
+                    at_node(replica.id), prefix.value, raft.commit().value)
+        .about(at_entry(prefix));
   }
   // A snapshot from before an unclean election names the survivors too (Raft::snapshot_offer).
   const Configuration& first = raft.log().memberships().front().value;
-  // A repair may move the prefix past a damaged entry that changed only the learners. That has no
-  // effect once a later membership is committed.
-  const auto misses_only_learners = [&](const Configuration& real) {
-    const auto known = raft.log().memberships();
-    return known.size() > 1 && known[1].index <= raft.commit() && first.voters == real.voters &&
-           first.old_voters == real.old_voters;
-  };
-  if (const auto* there = membership_at(raft.log().prefix().index);
-      there && raft.log().prefix().index <= committed() && first != there->value &&
-      !misses_only_learners(there->value) &&
+  if (const auto* there = membership_at(prefix);
+      there && prefix <= committed() && first != there->value &&
+      !misses_only_learners(raft, there->value) &&
       !(replica.overruled && first.old_voters == there->value.voters)) {
-    return with_commit(violated("I-R12 snapshots",
-                                "the log of {} begins after entry {} with the members \"{}\", but "
-                                "they were \"{}\"",
-                                at_node(replica.id), raft.log().prefix().index.value,
-                                raft.log().memberships().front().value.text(), there->value.text()),
-                       there->index)
-        .about(at_entry(raft.log().prefix().index));
+    return with_commit(
+               violated("I-R12 snapshots",
+                        "the log of {} begins after entry {} with the members \"{}\", but "
+                        "they were \"{}\"",
+                        at_node(replica.id), prefix.value, first.text(), there->value.text()),
+               there->index)
+        .about(at_entry(prefix));
   }
   if (raft.role() == Role::kLeader) {
     note_acknowledged(replica.id, raft.term(), durable);

@@ -396,7 +396,8 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   if (std::ranges::any_of(views_, has_restarted))
     if (const Controller* newest = cluster_.newest_controller();
         newest != nullptr && newest->image().removals().find(key.topic) != nullptr)
-      return;
+      group.has_reopened_trash = true;
+  if (group.has_reopened_trash) return;
   group.checker.set_time(cluster_.world().now());
   if (auto& [since, steps] = group.idle_steps;
       sent != nullptr || cluster_.world().now() > since + 100_ms ||

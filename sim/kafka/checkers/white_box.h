@@ -105,6 +105,7 @@ class WhiteBox {
     LogIndex idle_at;
     /// By broker: incarnation and log end when last seen.
     std::map<BrokerId, std::pair<uint64_t, EntryId>> last;
+    bool has_reopened_trash = false;  ///< The group is judged no more.
     /// The replicas that a finished move had removed when entries were given up. They may still
     /// hold those entries, and a restart opens them until the broker's metadata is current.
     std::set<ReplicaId> departed;

@@ -12,6 +12,7 @@ namespace {
 
 /// For a moment after an election, Kafka may return nothing below its high watermark.
 constexpr Duration kEmptyTailTime = 10_s;
+constexpr Duration kReloadTime = 3_s;
 
 }  // namespace
 
@@ -64,7 +65,13 @@ Result<> BrokerSource::check_last_gap(Task& task, ReadPosition at, FetchedRecord
     return {};
   }
   at.offset = last->base_offset();
-  const Slice again = TRY(fetch_alone(task, at, size + sizeof(int64_t))).batches;
+  Slice again;
+  // A source that has to load the batch from its bucket again returns nothing at first.
+  for (const Instant end = runtime_.now() + kReloadTime;;) {
+    again = TRY(fetch_alone(task, at, size + sizeof(int64_t))).batches;
+    if (!again.empty() || runtime_.now() >= end) break;
+    TRY(runtime_.sleep_for(task, 100_ms));
+  }
   const auto same = BatchView::of(again);
   if (same && same->base_offset() == at.offset && same->crc() == last->crc()) {
     ByteReader rest(again.view().subspan(same->size_bytes()));

@@ -99,6 +99,8 @@ Result<> BackingUp::restore_rest(const Backup& backup, const PartitionKey& key,
         std::ranges::count(verified.findings, "table missing", &TierFinding::name) > 0 &&
         history_.branches(key).size() > 1;
     // Bytes may be garbled on their way, too.
+    TRY(require(std::ranges::count(verified.findings, "backup damaged", &TierFinding::name) == 0,
+                "the backup seems damaged"));
     for (const Offset at : mixes_histories ? std::set<Offset>() : missing)
       TRY(require(is_own && at >= std::min(lost.base, entry.last_stable) &&
                       (at < lost.end || lost.end > entry.last_stable),

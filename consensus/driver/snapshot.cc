@@ -436,8 +436,9 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
     // Damage may keep that replica from ever compacting so far.
     if (!answer && least > LogIndex(0)) questions.emplace_back(node, LogIndex(0));
     // The table of a replica that lags may be too old, and the next one may have a better one.
+    // But after an unclean election, no other log may ever begin as late as this one.
     if (answer && answer->last.index < log.prefix().index) {
-      if (log.compacted() && !older) older = std::pair{answer->last, std::move(answer->state)};
+      if (!older) older = std::pair{answer->last, std::move(answer->state)};
       continue;
     }
     // A replica that an unclean election left out must not hide the others.

@@ -203,8 +203,7 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
   // A snapshot from before an unclean election names the survivors too (Raft::snapshot_offer).
   const Configuration& first = raft.log().memberships().front().value;
   if (const auto* there = membership_at(prefix);
-      there && prefix <= committed() && first != there->value &&
-      !misses_only_learners(raft, there->value) &&
+      there && first != there->value && !misses_only_learners(raft, there->value) &&
       !(replica.overruled && first.old_voters == there->value.voters)) {
     return with_commit(
                violated("I-R12 snapshots",
@@ -512,8 +511,6 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
   const bool is_given_up = replica.overruled && log.prefix().index == raft.commit();
   if (is_new && !replica.durable_log && !is_given_up)
     if (auto wrong = check_claimed(raft, replicas)) return wrong;
-  // After a loss, a snapshot may cover changes of the members that were never seen.
-  if (log.prefix().index > committed()) memberships_.clear();
   for (const LogView::Membership& membership : log.memberships())
     if (membership.index > committed_.last().index && membership.index > log.prefix().index &&
         membership.index <= raft.commit())

@@ -339,16 +339,18 @@ void WhiteBox::attach(Partition* partition) {
 
 WhiteBox::Commits WhiteBox::commits() const {
   Commits all;
-  for (const auto& [key, group] : groups_) all[key] = group.checker.committed();
+  for (const auto& [key, group] : groups_)
+    all[key] = group.checker.before(group.checker.committed() + 1);
   return all;
 }
 
 // The replicas have forgotten their later terms, votes and acknowledgements too.
 void WhiteBox::rewind(const Commits& then) {
   for (auto& [key, group] : groups_) {
-    const LogIndex from = (then.contains(key) ? then.at(key) : LogIndex{}) + 1;
-    losses_.put_back(key, from);
     Group fresh;
+    if (then.contains(key)) fresh.checker = then.at(key);
+    const LogIndex from = fresh.checker.committed() + 1;
+    losses_.put_back(key, from);
     fresh.payloads = std::move(group.payloads);
     fresh.restart_checks(from);
     group = std::move(fresh);
@@ -469,9 +471,6 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
           cluster_.world().now() + raft.options().election_timeout_max * 5;
     if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
     LogIndex from = agreed_up_to(log, group.checker.committed_log()) + 1;
-    // After a rewind the checker has yet to see which of the first leader's entries were committed.
-    if (group.leaderships.size() == 1 && from > group.checker.committed())
-      from = std::max(from, log.last().index + 1);
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);

@@ -52,8 +52,8 @@ class WhiteBox {
   /// Waits for the data files that nothing names to go (I-S16). `damaged`: brokers to leave out.
   std::optional<Violation> check_reclaimed(const std::vector<bool>& damaged);
 
-  /// The last committed entry of each group.
-  using Commits = std::map<PartitionKey, LogIndex>;
+  /// What each group has committed.
+  using Commits = std::map<PartitionKey, GroupChecker>;
   Commits commits() const;
   /// All brokers are down, and their disks were put back to the time of `then`.
   void rewind(const Commits& then);

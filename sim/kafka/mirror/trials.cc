@@ -229,6 +229,12 @@ std::set<Offset> Trial::offsets_at(Site site) {
   return offsets;
 }
 
+// A loss may undo the opening of the queue, so the need ends with it.
+void Trial::need_jobs_from(Site site, Offset first) {
+  log(site).unfinished = is_overtaken() ? kNoOffset : first;
+  log(site).unfinished_losses = history_.losses;
+}
+
 Result<> Trial::work(Site site, const std::string& group, std::set<Offset>& jobs, size_t left) {
   client::ShareConsumer worker(
       c_.at(site), {.group = group, .topics = {at(site).topic}, .request_timeout = 2_s});
@@ -243,7 +249,7 @@ Result<> Trial::work(Site site, const std::string& group, std::set<Offset>& jobs
       return log(site).find(job) && history_.topics[key.topic].was_compacted &&
              log(site).is_obsolete(job, false);
     });
-    log(site).unfinished = jobs.empty() || site == at_ ? kNoOffset : *jobs.begin();
+    need_jobs_from(site, jobs.empty() || site == at_ ? kNoOffset : *jobs.begin());
     return require(jobs.size() <= left);
   });
   (void)worker.leave(c_.task, soon());
@@ -297,7 +303,7 @@ Result<> Trial::keep_jobs() {
   TRY(open_queue(to_, name_ + "-late", Offset(0)));
   // A leader that heard late of the pause may have followed the source before the queue existed.
   if (log(to_).start > Offset(0) || log(to_).end == log(at_).end) return end();
-  log(to_).unfinished = Offset(0);
+  need_jobs_from(to_, Offset(0));
   std::set<Offset> jobs = offsets_at(to_);
   TRY(catch_up_own(/*may_stop=*/true));
   TRY(work(to_, name_ + "-late", jobs, 0));

@@ -66,6 +66,7 @@ class Trial : public Mirroring {
   /// A worker accepts records until at most `left` of `jobs` remain.
   Result<> work(Site site, const std::string& group, std::set<Offset>& jobs, size_t left);
   std::set<Offset> offsets_at(Site site);
+  void need_jobs_from(Site site, Offset first);
   Result<> expire_tombstone_of(std::string_view key);
   Result<> give_up_commit();
   Result<> read_at_source(const std::string& group, Offset until);

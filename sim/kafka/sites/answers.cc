@@ -58,7 +58,7 @@ void History::check_start(const PartitionKey& key, Offset start) {
                                "deletion of offset {}",
                                start.value, left_bytes, it->first.value),
                       key, it->first));
-  if (now.unfinished != kNoOffset && start > now.unfinished)
+  if (now.unfinished != kNoOffset && start > now.unfinished && now.unfinished_losses == losses)
     blame(at(violated(names.deleted, "the log now starts at {}, but a queue needs offset {}",
                       start.value, now.unfinished.value),
              key, now.unfinished));
@@ -163,9 +163,8 @@ void History::check_writes() {
       continue;
     // The answer was about another attempt, which a loss has taken together with its commit.
     const auto has_committed_another = [&](const Branch& lost) {
-      return std::ranges::any_of(lost.items, [&](const auto& one) {
-        return one.first != place->offset && one.second.fate == Item::Fate::kCommitted &&
-               lost.find({place->key, one.first, place->beginning}) != nullptr;
+      return std::ranges::any_of(lost.attempts(*place), [&](const Place& one) {
+        return one.offset != place->offset && lost.find(one)->fate == Item::Fate::kCommitted;
       });
     };
     if (is_committed && std::ranges::any_of(branches(place->key), has_committed_another)) continue;

@@ -122,6 +122,14 @@ const Item* Branch::find(const Place& place) const {
   return is_it ? item : nullptr;
 }
 
+std::vector<Place> Branch::attempts(const Place& place) const {
+  std::vector<Place> found;
+  for (const auto& [offset, item] : items)
+    if (item.record.value && item.record.value->starts_with(place.beginning))
+      found.push_back({place.key, offset, place.beginning});
+  return found;
+}
+
 Item Branch::as_written(Offset offset) const {
   Item item = items.at(offset);
   if (markers.contains(offset)) item.fate = Item::Fate::kOpen;

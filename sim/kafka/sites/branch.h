@@ -78,6 +78,7 @@ struct Branch {
   Offset copied_from;             ///< Its end when it last began to follow.
   Offset accepted_below;          ///< An operator has accepted its gaps up to there.
   Offset unfinished = kNoOffset;  ///< The first job that a queue of this copy still needs.
+  size_t unfinished_losses = 0;   ///< History::losses when that was noted.
   bool is_given = false;  ///< Its copy was promoted under a seal, and it does not follow yet.
 
   /// The branch that goes on without the entries from `from` on.
@@ -92,6 +93,8 @@ struct Branch {
 
   const Item* find(Offset offset) const;
   const Item* find(const Place& place) const;
+  /// Where this branch has attempts at the write that `place` names, at whatever offset.
+  std::vector<Place> attempts(const Place& place) const;
   Offset owed_from() const { return std::max(start, revived); }
   /// The item as it was written, before any marker.
   Item as_written(Offset offset) const;

@@ -229,13 +229,11 @@ void BucketJudge::check_commits(const Backup& backup, Instant asked) {
     for (const std::string& output : commit.outputs) {
       const Place* place = history_.place_of(output);
       // Old disks may have committed another attempt of this write since the backup.
-      std::optional<Place> earlier;
+      std::vector<Place> earlier;
       if (place != nullptr && backup.branches.contains(place->key))
         if (const Branch& truth = *backup.branches.at(place->key); truth.find(*place) == nullptr)
-          for (const auto& [offset, item] : truth.items)
-            if (item.record.value && item.record.value->starts_with(place->beginning))
-              earlier = Place{place->key, offset, place->beginning};
-      if (earlier) place = &*earlier;
+          earlier = truth.attempts(*place);
+      if (!earlier.empty()) place = &earlier.back();
       may_differ |= is_broken(backup, place);
       if (place != nullptr && !backup.is_whole_in(place->key)) continue;
       if (includes(backup, place) == !has_offset && (has_offset || commit.is_atomic))

@@ -95,19 +95,6 @@ std::vector<LedQueueFacts> facts_of_queues(Task& task, BrokerContext& shard) {
   return all;
 }
 
-ByteCount sent_to_other_racks(BrokerContext& shard) {
-  const ClusterImage& image = shard.controller().image();
-  const BrokerRecord* own = image.find_broker(shard.id());
-  ByteCount sum = 0;
-  if (own == nullptr || shard.driver() == nullptr) return sum;
-  // A broker that has left counts, because the sum must not fall.
-  for (const auto& [node, bytes] : shard.driver()->sent_bytes())
-    if (const BrokerRecord* other = image.find_broker(node);
-        other != nullptr ? other->rack != own->rack : own->rack.has_value())
-      sum += bytes;
-  return sum;
-}
-
 // On the shard itself.
 ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& program) {
   ShardFacts out;
@@ -116,7 +103,7 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   out.admissions = shard.admission().counts;
   out.audit = shard.audit().counts();
   out.lanes = shard.channel().lanes();
-  out.sent_to_racks_bytes = sent_to_other_racks(shard);
+  out.sent_to_racks = sent_to_other_racks(shard);
   out.share_sessions = shard.share_sessions().size();
   out.mirrors = shard.mirrors().figures();
   out.tiers = shard.tiers().figures();

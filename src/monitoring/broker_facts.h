@@ -9,6 +9,7 @@
 #include "api/access/audit.h"
 #include "api/mirrors.h"
 #include "api/request_meter.h"
+#include "api/tier/rack_bytes.h"
 #include "api/tiers.h"
 #include "monitoring/operations.h"
 #include "net/admission.h"
@@ -55,7 +56,7 @@ struct ShardFacts {
   Admission::Counts admissions;
   Audit::Counts audit;
   LaneCounts lanes;
-  ByteCount sent_to_racks_bytes = 0;  ///< Entries that went directly to other racks.
+  RackBytes sent_to_racks;
 };
 
 struct BrokerFacts {

@@ -476,9 +476,8 @@ void print_disks(const BrokerFacts& facts, Exposition& out) {
 void print_racks(const BrokerFacts& facts, Exposition& out) {
   uint64_t by_link = 0, by_bucket = 0;
   for (const ShardFacts& shard : facts.shards) {
-    const TierFigures tiers = shard.tiers.value_or(TierFigures());
-    by_link += shard.sent_to_racks_bytes + tiers.inlined_bytes;
-    by_bucket += tiers.relayed_bytes;
+    by_link += shard.sent_to_racks.by_link;
+    by_bucket += shard.sent_to_racks.by_bucket;
   }
   out.begin(kRackBytes);
   out.add({{"route", "link"}}, by_link);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/tier/rack_bytes.h"
 #include "runtime/log.h"
 #include "tier/backup/steward.h"
 #include "tier/parts.h"
@@ -32,6 +33,13 @@ Result<TierReply> take_cut_step(Task& task, BrokerContext& broker, const TierReq
                                 Instant deadline) {
   TRY(Shard::of(broker).start());
   return backup::serve_cut_step(task, broker, request, deadline);
+}
+
+Result<TierReply> report_routes(Task& /*task*/, BrokerContext& broker,
+                                const TierRequest& /*request*/, Instant /*deadline*/) {
+  const RackBytes sent = sent_to_other_racks(broker);
+  return TierReply{.link_bytes = static_cast<int64_t>(sent.by_link),
+                   .bucket_bytes = static_cast<int64_t>(sent.by_bucket)};
 }
 
 std::string audited_name(const std::string& text) { return escaped(text.substr(0, 249)); }
@@ -78,6 +86,8 @@ void join_replies(TierReply& all, TierReply one) {
   std::ranges::move(one.findings, std::back_inserter(all.findings));
   all.first_schema_id = std::max(all.first_schema_id, one.first_schema_id);
   all.hold_ms = std::max(all.hold_ms, one.hold_ms);
+  all.link_bytes += one.link_bytes;
+  all.bucket_bytes += one.bucket_bytes;
 }
 
 // Listing the backups of a source needs Alter (api/tier/request.cc).
@@ -117,6 +127,7 @@ constexpr TierRequests::Action kTierActions[] = {
      pass_to<&Shard::restorer>},
     {TierAction::kLeave, "leave", Sender::kSuperUser, RunsOn::kMetadataLeader, describe_leaving,
      pass_to<&Shard::backups>},
+    {TierAction::kRoutes, "routes", Sender::kDescribe, RunsOn::kEveryShard, nullptr, report_routes},
 };
 
 }  // namespace

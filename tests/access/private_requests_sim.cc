@@ -93,7 +93,7 @@ TEST(PrivateRequests, EachActionAboutTheBucketNeedsExactlyItsRights) {
         {2, kMayAlter},     {3, kMayAlter},    {4, kMayAlter},
         {5, kMayAlter},     {6, kIsSuperUser}, {7, kIsSuperUser},
         {8, kIsSuperUser},  {9, kIsSuperUser}, {17, kMayAlter},
-        {18, kIsSuperUser}};
+        {18, kIsSuperUser}, {19, kMayDescribe}};
     expect_rights_of_actions(needed, [&](RuledBroker& broker, int8_t action) {
       std::string request =
           encode_tier(TierRequest{.timeout_ms = 100, .restore = {.source = source}});

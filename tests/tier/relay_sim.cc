@@ -68,7 +68,7 @@ TEST(Relay, IsRefusedWhereItCannotWork) {
   EXPECT_THAT(Racks([](uint32_t i, NodeConfig& c) {
                 if (i == 2) c.tier = {};
               }).create("t"),
-              HasSubstr("tier.url on every broker, and broker 3"));
+              HasSubstr("tier.url on every node, and node 3"));
   Racks site;
   EXPECT_THAT(site.create("t", {{"write.caching", "true"}}),
               HasSubstr("together with write.caching"));
@@ -91,6 +91,27 @@ TEST(Relay, LeavesNeitherReadableRecordsNorAnArchiveAndPaysOnlyForLargeSections)
   EXPECT_EQ(site.store.requests, requests);
   site.world.run_for(70_s);
   EXPECT_TRUE(site.store.objects.empty());
+}
+
+TEST(Relay, EachBrokerTellsItsBytesByLinkAndByBucket) {
+  Racks site;
+  ASSERT_EQ(site.create("t"), "");
+  site.load(15);
+  site.load(5, 100'000);
+  int64_t by_link = 0, by_bucket = 0;
+  site.run([&](Task& task, client::Cluster& at) {
+    ASSERT_TRUE(at.refresh(task, {"t"}, Bench{task, at}.in()));
+    const auto replies = admin::ask_for_routes(task, at);
+    EXPECT_EQ(replies.size(), 3U);
+    for (const auto& [broker, reply] : replies) {
+      by_link += reply.value().link_bytes;
+      by_bucket += reply.value().bucket_bytes;
+    }
+  });
+  EXPECT_EQ(by_bucket, site.relayed_bytes());
+  EXPECT_GE(by_bucket, 2 * 5 * 400'000);
+  EXPECT_GE(by_link, 2 * 5 * 100'000);
+  EXPECT_LT(by_link + by_bucket, 2 * 7'000'000);
 }
 
 TEST(Relay, SweepsAfterItsLastUseAndThenLeavesTheBucketAlone) {
@@ -168,6 +189,11 @@ TEST(Relay, AnOverloadCostsMoneyAndNoRecords) {
     bench.let_pass(5_s);
     EXPECT_EQ(client::Admin(at).offsets(task, {"t", 0}, bench.in())->end, Offset(130));
   });
+}
+
+TEST(RelaySections, HaveNamesThatNoOtherProgramGives) {
+  EXPECT_TRUE(is_object_key(object_key(std::string(16, 'x'))));
+  EXPECT_FALSE(is_object_key("relay/" + std::string(32, 'a')));
 }
 
 TEST(RelaySections, OpenOnlyAsTheyWereSealed) {

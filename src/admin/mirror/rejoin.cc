@@ -203,9 +203,12 @@ class Rejoiner {
       const MirroredTopic& copy = copies_[view.name];
       MirroredTopic ours = with_roles[view.id];
       if (ours.mirror.is_being_recovered())
-        return fail(Errc::kBusy, fmt::format("topic {} is still being restored here; wait for "
-                                             "that, or delete it, and repeat the command",
-                                             view.name));
+        return fail(
+            Errc::kBusy,
+            fmt::format("nothing was sealed, because topic {} is still being {} here; "
+                        "finish that or delete the topic, and repeat the command",
+                        view.name,
+                        ours.mirror.follows(CopyOrigin::kTrash) ? "undeleted" : "restored"));
       if (ours.follows() || (copy.follows() && copy.mirror.source_id == view.id)) continue;
       if (was_promoted_later(ours, copy))
         return fail(Errc::kRefused, fmt::format("this cluster has taken topic {} over from the "

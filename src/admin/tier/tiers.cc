@@ -10,6 +10,7 @@
 #include "admin/mirror/site.h"
 #include "admin/private_request.h"
 #include "base/text/strings.h"
+#include "runtime/at_once.h"
 
 namespace taffrail::admin {
 namespace {
@@ -43,6 +44,21 @@ Result<> await_restored_topics(Task& task, client::Cluster& cluster, const TierR
 Result<TierReply> ask_tiers(Task& task, client::Cluster& cluster, const TierRequest& request,
                             Instant deadline) {
   return kAboutTiers.ask_any(task, cluster, request, deadline);
+}
+
+std::map<BrokerId, Result<TierReply>> ask_for_routes(Task& task, client::Cluster& cluster) {
+  std::vector<BrokerId> brokers;
+  for (const auto& [id, broker] : cluster.brokers()) brokers.push_back(id);
+  std::map<BrokerId, Result<TierReply>> replies;
+  const Instant deadline = cluster.runtime().now() + 1_s;
+  const auto ask = [&](Task& own, BrokerId broker) -> Result<> {
+    replies.emplace(
+        broker, kAboutTiers.ask(own, cluster, {TierRequest::Action::kRoutes}, deadline, broker));
+    return {};
+  };
+  (void)for_each_at_once(task, cluster.runtime(), "admin/routes", std::span(brokers),
+                         brokers.size(), ask, BegunWork::kIsCancelled);
+  return replies;
 }
 
 Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool keeps,

@@ -14,6 +14,8 @@ namespace taffrail::admin {
 /// from Apache Kafka or an earlier release.
 Result<TierReply> ask_tiers(Task& task, client::Cluster& cluster, const TierRequest& request,
                             Instant deadline);
+/// Asks all brokers at once for the bytes that they have sent to other racks, for up to a second.
+std::map<BrokerId, Result<TierReply>> ask_for_routes(Task& task, client::Cluster& cluster);
 /// Returns once a backup that began after the call is written. It may be partial.
 Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool keeps,
                                    Instant deadline);

@@ -9,6 +9,7 @@
 
 #include "admin/tier/tiers.h"
 #include "base/text/numbers.h"
+#include "base/text/quantity.h"
 #include "base/text/strings.h"
 #include "base/text/times.h"
 #include "cli/completion.h"
@@ -133,6 +134,23 @@ Result<> print_restore_remarks(Task& task, Out& out, const RestoreRecord& record
   return {};
 }
 
+// A cluster that has sent nothing to another rack gets no line.
+void add_routes(Task& task, client::Cluster& cluster, Fields& head) {
+  uint64_t by_link = 0, by_bucket = 0;
+  std::vector<std::string> silent;
+  for (const auto& [broker, reply] : admin::ask_for_routes(task, cluster)) {
+    if (!reply) silent.push_back(std::to_string(broker.value));
+    by_link += reply ? static_cast<uint64_t>(reply->link_bytes) : 0;
+    by_bucket += reply ? static_cast<uint64_t>(reply->bucket_bytes) : 0;
+  }
+  if (by_link == 0 && by_bucket == 0) return;
+  head.push_back(
+      {"sent to other racks",
+       fmt::format("{} by link and {} by bucket since the brokers started{}{}", size_text(by_link),
+                   size_text(by_bucket), silent.empty() ? "" : "; no answer from broker ",
+                   joined_up_to(10, silent))});
+}
+
 Result<ExitCode> tier_status(Task& task, Session& session, const bool& lists_partitions) {
   return with_bucket(task, session, [&](client::Cluster& cluster) -> Result<ExitCode> {
     const TierReply reply = TRY(admin::ask_tiers(task, cluster, {}, session.deadline()));
@@ -140,9 +158,10 @@ Result<ExitCode> tier_status(Task& task, Session& session, const bool& lists_par
     std::string newest;
     for (const BackupRecord& one : reply.backups)
       if (one.is_whole) newest = one.id;
-    const Fields head{{"bucket", text_or_null(reply.archive.url)},
-                      {"archive", text_or_null(reply.archive.name)},
-                      {"newest whole backup", text_or_null(newest)}};
+    Fields head{{"bucket", text_or_null(reply.archive.url)},
+                {"archive", text_or_null(reply.archive.name)},
+                {"newest whole backup", text_or_null(newest)}};
+    add_routes(task, cluster, head);
     TRY(out.say(task, render(head, Format::kTable)));
     TRY(out.rows(task, table_of_uploads(reply, lists_partitions), "no topic is uploaded"));
     for (const RestoreRecord& one : reply.restores) {

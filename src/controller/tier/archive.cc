@@ -16,6 +16,7 @@ namespace {
 
 constexpr uint8_t kTierFormat = 1;
 constexpr uint8_t kBundledReplyFormat = 2;
+constexpr uint8_t kRoutesReplyFormat = 3;
 
 auto tier_layout(const ArchiveRecord&) { return kArchiveRecordFields; }
 auto tier_layout(const BackupRecord&) { return kBackupRecordFields; }
@@ -23,13 +24,24 @@ auto tier_layout(const RestoreRecord&) { return kRestoreRecordFields; }
 auto tier_layout(const TierRequest&) { return kTierRequestFields; }
 auto tier_layout(const TierReply&) { return kTierReplyFields; }
 
-/// The partitions that can lie in a bundle.
+// A message has the oldest format that can hold it, so that older versions read what they ask for.
+uint8_t tier_format_of(const auto& /*value*/) { return kTierFormat; }
+uint8_t tier_format_of(const TierReply& reply) {
+  if (reply.link_bytes != 0 || reply.bucket_bytes != 0) return kRoutesReplyFormat;
+  const bool has_parts = std::ranges::any_of(reply.partitions, &TierPartition::is_bundled);
+  return has_parts ? kBundledReplyFormat : kTierFormat;
+}
+
 template <class T>
-auto bundling_partitions(T& value) {
-  if constexpr (std::is_same_v<std::remove_const_t<T>, TierReply>)
-    return std::span(value.partitions);
-  else
-    return std::span<TierPartition>();
+void walk_tier(T& value, uint8_t format, auto& walk) {
+  tier_layout(value)(value, walk);
+  if constexpr (std::is_same_v<std::remove_const_t<T>, TierReply>) {
+    if (format >= kBundledReplyFormat)
+      for (auto& one : value.partitions) kBundlePartFields(one.part, walk);
+    if (format < kRoutesReplyFormat) return;
+    walk("link_bytes", value.link_bytes);
+    walk("bucket_bytes", value.bucket_bytes);
+  }
 }
 
 std::optional<Refusal> refuse_archive(const ClusterImage& image, const ArchiveCommand& command,
@@ -69,26 +81,21 @@ Decision decide_archive(const ClusterImage& image, const ArchiveCommand& command
 template <class T>
 std::string encode_tier(const T& value) {
   ByteWriter out;
-  const bool has_parts =
-      std::ranges::any_of(bundling_partitions(value), &TierPartition::is_bundled);
-  out.u8(has_parts ? kBundledReplyFormat : kTierFormat);
+  const uint8_t format = tier_format_of(value);
+  out.u8(format);
   FieldWriter walk(out);
-  tier_layout(value)(value, walk);
-  if (has_parts)
-    for (const TierPartition& one : bundling_partitions(value)) kBundlePartFields(one.part, walk);
+  walk_tier(value, format, walk);
   return std::string(as_text(out.view()));
 }
 
 template <class T>
 Result<T> decode_tier(ByteView bytes) {
   ByteReader in(bytes);
-  const uint8_t newest = std::is_same_v<T, TierReply> ? kBundledReplyFormat : kTierFormat;
+  const uint8_t newest = std::is_same_v<T, TierReply> ? kRoutesReplyFormat : kTierFormat;
   const uint8_t format = TRY(read_format(in, kTierFormat, newest, "message about the bucket"));
   T value;
   FieldReader walk(in);
-  tier_layout(value)(value, walk);
-  if (format == kBundledReplyFormat)
-    for (TierPartition& one : bundling_partitions(value)) kBundlePartFields(one.part, walk);
+  walk_tier(value, format, walk);
   if (!in.done()) return fail(Errc::kCorrupt, "the message about the bucket is malformed");
   return value;
 }

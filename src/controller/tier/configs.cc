@@ -89,11 +89,15 @@ std::optional<std::string> unserved_tier_config(const ClusterImage& image, std::
 
 std::optional<std::string> why_relay_is_unfit(const ClusterImage& image) {
   for (const auto& [id, broker] : image.brokers()) {
-    if (is_controller_only(image, id)) continue;
-    const bool has_bucket = broker.settings.contains(kBucketSetting);
-    if (!has_bucket || broker.rack.value_or("").empty())
-      return fmt::format("{} needs the setting {} on every broker, and broker {} does not have it.",
-                         kRelayConfig, has_bucket ? "node.rack" : "tier.url", id.value);
+    // A controller removes the objects that brokers have left.
+    if (!broker.settings.contains(kBucketSetting))
+      return fmt::format(
+          "{} needs the setting tier.url on every node, and node {} does not have it.",
+          kRelayConfig, id.value);
+    if (!is_controller_only(image, id) && broker.rack.value_or("").empty())
+      return fmt::format(
+          "{} needs the setting node.rack on every broker, and broker {} does not have it.",
+          kRelayConfig, id.value);
   }
   return std::nullopt;
 }

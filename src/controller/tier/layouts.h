@@ -105,7 +105,7 @@ inline constexpr auto kTierFindingFields = [](auto& self, auto& walk) {
 };
 
 inline constexpr auto kTierRequestFields = [](auto& self, auto& walk) {
-  walk.one_of("action", self.action, TierRequest::Action::kLines, TierRequest::Action::kLeave);
+  walk.one_of("action", self.action, TierRequest::Action::kLines, TierRequest::Action::kRoutes);
   walk("timeout_ms", self.timeout_ms);
   walk("name", self.name);
   walk("keeps", self.keeps);

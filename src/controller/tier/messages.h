@@ -96,7 +96,8 @@ struct TierRequest {
     /// Without partitions, it checks all but the records of `restore`'s backup. With some, it reads
     /// each from its `start`, as kVerify does.
     kVerifyBackup,
-    kLeave,  ///< Forgets the archive `name`, if the cluster still has it.
+    kLeave,   ///< Forgets the archive `name`, if the cluster still has it.
+    kRoutes,  ///< The bytes that the asked broker has sent to other racks.
   };
   Action action = {};
   int32_t timeout_ms = 10'000;
@@ -122,6 +123,8 @@ struct TierReply {
   std::vector<TierFinding> findings = {};
   int32_t first_schema_id = 0;
   int64_t hold_ms = 0;
+  int64_t link_bytes = 0;  ///< This and the next are only for kRoutes.
+  int64_t bucket_bytes = 0;
 };
 
 }  // namespace taffrail

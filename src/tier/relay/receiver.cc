@@ -55,7 +55,14 @@ void Receiver::begin_fetches() {
         continue;
       }
       arrival->deadline = runtime_.now() + kRequestTime + kRequestTime / 8;
-      runtime_.spawn(scope_, "relay/get", [this, arrival](Task& task) { fetch(task, *arrival); });
+      runtime_.spawn(scope_, "relay/get", [this, arrival](Task& task) {
+        // A dropped section no longer counts against the memory, so its download has to end.
+        Scope download;
+        runtime_.spawn(download, "relay/download", [&](Task& own) { fetch(own, *arrival); });
+        (void)arrival->done.wait(task);
+        download.cancel();
+        download.join(task);
+      });
     }
 }
 

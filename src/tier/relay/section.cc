@@ -7,6 +7,9 @@
 namespace taffrail::tier::relay {
 namespace {
 
+/// The sweep must not take the objects of others, which are often named by a hash, for its own.
+constexpr std::string_view kSuffix = ".taffrail";
+
 using crypto::OneTimeCipher;
 
 constexpr ByteCount kMessageBytesMin = 32;
@@ -45,11 +48,13 @@ std::string Section::seal(std::string_view key, uint8_t* out,
 }
 
 std::string object_key(std::string_view name) {
-  return std::string(kFolder) + to_hex(as_bytes(name));
+  return std::string(kFolder) + to_hex(as_bytes(name)) + std::string(kSuffix);
 }
 
 bool is_object_key(std::string_view key) {
-  return key.starts_with(kFolder) && from_hex(key.substr(kFolder.size())).size() == kNameBytes;
+  if (!key.starts_with(kFolder) || !key.ends_with(kSuffix)) return false;
+  key.remove_suffix(kSuffix.size());
+  return from_hex(key.substr(kFolder.size())).size() == kNameBytes;
 }
 
 // The first three fields lie as in a heartbeat, for RaftDriver::shard_for().

@@ -62,6 +62,9 @@ void Sender::on_failure(BrokerId node, std::string_view why, bool is_grave) {
     outlet.trouble = fmt::format("broker {} is bypassed, because {}", node.value, printable(why));
     runtime_.log().warn("tier", "the relay replicates directly for {} s: {}",
                         outlet.bypass_time.ms() / 1000, outlet.trouble);
+  } else if (is_new && now >= outlet.bypassed_until) {
+    runtime_.log().warn("tier", "the relay repeats a section directly to broker {}, because {}",
+                        node.value, printable(why));
   }
   broker_.driver()->go_direct(node);
 }

@@ -91,7 +91,8 @@ Result<T> unless_fault(Faulty<T> done) {
 /// Finds the objects of one partition, for one reader.
 class BackupReader::Finder {
  public:
-  /// Without a footer, no object holds the offsets up to `next`.
+  /// From `next` on, find() gives another result. Without a footer, no object holds the offsets
+  /// before that.
   struct Found {
     std::shared_ptr<const Footer> footer;
     Offset next = {};
@@ -105,6 +106,7 @@ class BackupReader::Finder {
   Result<Found> find(Offset at) {
     if (at >= of_.unbundled_end()) return find_part();
     Found found = TRY(find_object(at));
+    // A part begins with a whole batch, so no other object is read beyond its base.
     found.next = std::min(found.next, of_.unbundled_end());
     return found;
   }
@@ -112,11 +114,6 @@ class BackupReader::Finder {
   /// Visits up to `most` blocks of the object, from `from` on and below `end`. Returns their end.
   Result<Offset> read(const Found& object, Offset from, Offset end, size_t most,
                       const Visit& visit) const;
-
-  /// A part begins with a whole batch, so no other object is read beyond its base.
-  Offset end_of(const Found& object) const {
-    return object.bytes.empty() ? of_.unbundled_end() : of_.end;
-  }
 
   std::optional<Error> table_loss;
 
@@ -131,7 +128,7 @@ class BackupReader::Finder {
       if (!footer) return fail(footer.error(), key);
       if (footer->line != of_.line || footer->first() != of_.part.base || footer->id.end != of_.end)
         return fail(Errc::kCorrupt, key + " holds other records");
-      return Found{.footer = std::make_shared<const Footer>(*footer), .bytes = got.bytes};
+      return Found{std::make_shared<const Footer>(*footer), of_.end, {}, got.bytes};
     };
     Result<Found> found = unless_garbled(read);
     if (found || !means_damage(found.error())) return found;
@@ -146,14 +143,15 @@ class BackupReader::Finder {
     }
     if (!row) return std::unexpected(row.error());
     const auto footer = footers_(row->object);
-    if (footer) return found_in(*footer, at);
+    if (footer) return found_in(*footer, at, of_.end);
     if (!means_damage(footer.error())) return std::unexpected(footer.error());
     return Found{nullptr, row->end, footer.error()};
   }
 
-  static Found found_in(const std::shared_ptr<const Footer>& footer, Offset at) {
+  static Found found_in(const std::shared_ptr<const Footer>& footer, Offset at, Offset next) {
     const Result<> held = footer->check_holds(at);
-    return held ? Found{footer} : Found{nullptr, footer->first(), held.error()};
+    return held ? Found{footer, next}
+                : Found{nullptr, std::min(footer->first(), next), held.error()};
   }
 
   Instant soon() const { return backup_.shard_.broker().runtime().now() + kStepTime; }
@@ -176,7 +174,7 @@ class BackupReader::Finder {
       const auto footer = footers_(*id);
       if (!footer && means_damage(footer.error())) continue;
       const Offset base = TRY(footer)->rows.back().base;
-      if (base <= at) return found_in(*footer, at);
+      if (base <= at) return found_in(*footer, at, next);
       next = std::min(next, base);
       ++passed;
     }
@@ -264,7 +262,7 @@ FooterSource BackupReader::footers(Task& task, const TierPartition& of) const {
 Result<Offset> BackupReader::Finder::read(const Found& object, Offset from, Offset end, size_t most,
                                           const Visit& visit) const {
   const Footer& footer = *object.footer;
-  end = std::min(end, end_of(object));
+  end = std::min(end, object.next);
   const std::string key = folder_of(backup_.archive_, of_.key) + footer.name();
   std::vector<Block> blocks;
   for (const Block& block : footer.blocks)
@@ -346,7 +344,7 @@ Result<> BackupReader::verify(Task& task, const TierPartition& of, Offset& at,
       const Offset end = torn_end > at                   ? torn_end
                          : block == footer->blocks.end() ? of.end
                                                          : block->end;
-      object = {nullptr, std::min(end, finder.end_of(object)), next.error()};
+      object = {nullptr, std::min(end, object.next), next.error()};
     }
     Gap gap{at, std::min(object.next, of.end), object.why.message};
     // No footer tells which transactions were open at the cut, so those from there on need all

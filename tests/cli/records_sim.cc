@@ -57,6 +57,17 @@ TEST(Produce, SaysThatATopicIsMadeAndWhichOneWasMeant) {
   EXPECT_EQ(t.type({"produce", "helo", "-v", "x"}).error, "");
 }
 
+TEST(Produce, NotesAScheduleInAnotherUnit) {
+  Terminal t(1);
+  t.ok({"topic", "create", "w"});
+  const auto note_for = [&](const std::string& time) {
+    return t.type({"produce", "w", "-v", "x", "-H", "taffrail-deliver-at=" + time}).error;
+  };
+  EXPECT_THAT(note_for("1800000000"), HasSubstr("delivers this at once"));
+  EXPECT_EQ(note_for("1800000000000"), "");
+  EXPECT_THAT(note_for("1800000000000000000"), HasSubstr("never delivers this"));
+}
+
 TEST(Produce, TakesFilesWhole) {
   Terminal t(3);
   t.host.files["photo"] = std::string("\x89PNG\r\n\0end", 10);

@@ -23,6 +23,7 @@
 #include "controller/balance/required_moves.h"
 #include "controller/configs/setting_keys.h"
 #include "partition/topic_config.h"
+#include "security/identity.h"
 
 namespace taffrail::cli {
 namespace {
@@ -105,6 +106,8 @@ std::string_view loss_with_topic(std::string_view name) {
   if (name == kTransactionsTopic)
     return "every transactional id is lost, open transactions are aborted, and a transaction that "
            "is being committed may be committed only in part";
+  if (name == security::kSchemasTopic)
+    return "every registered schema is lost, and other schemas may then get their ids";
   return "";
 }
 

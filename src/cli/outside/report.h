@@ -23,7 +23,7 @@ struct ReportedRun : PlannedRun, FinishedRun {
 struct TestReport {
   std::string command;
   std::string calm;                  ///< What the calm runs do. It is empty if they are unusable.
-  std::vector<std::string> remarks;  ///< About the plan.
+  std::vector<std::string> remarks;  ///< About the plan, and failures that did not recur.
   uint64_t planned = 0;              ///< The runs with faults.
   std::map<uint64_t, ReportedRun> runs;  ///< By their position in the test.
   bool interrupted = false;

@@ -39,6 +39,7 @@ class TestRuns {
   Result<FinishedRun> run_one(Task& task, const PlannedRun& planned, const std::string& title,
                               uint64_t position);
   void try_again(Task& task, ReportedRun& run, const std::string& title);
+  void warn_of_unconfirmed(Task& task, const ReportedRun& run);
   void print_result(Task& task, const ReportedRun& run);
   void print(Task& task, std::string_view text);
   void show_progress(Task& task, const std::string& line);
@@ -160,6 +161,7 @@ std::vector<PlannedRun> TestRuns::make_plan() {
 Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan, uint64_t first) {
   for (const PlannedRun& planned : plan) name_width_ = std::max(name_width_, planned.name.size());
   const PlannedRun* suspect = nullptr;
+  FinishedRun suspicion;
   const auto job = [&](Task& own, const PlannedRun& planned) -> Result<> {
     const auto index = static_cast<uint64_t>(&planned - plan.data());
     if (!goes_on() || report_.runs.contains(first + index)) return {};
@@ -177,6 +179,7 @@ Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan, uint
     if (!run || !goes_on()) return {};
     if (is_tentative_ && is_failure(run->outcome.status)) {
       suspect = &planned;
+      suspicion = *std::move(run);
       halted_ = true;
       return {};
     }
@@ -195,10 +198,21 @@ Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan, uint
     halted_ = is_tentative_ = false;
     jobs_ = 1;
     done = job(task, *suspect);
+    const auto alone = report_.runs.find(first + static_cast<uint64_t>(suspect - plan.data()));
+    if (alone != report_.runs.end() && alone->second.failures == 0)
+      warn_of_unconfirmed(task, ReportedRun{*suspect, std::move(suspicion)});
     if (done) done = run_all(task, plan, first);
   }
   show_progress(task, "");
   return done;
+}
+
+void TestRuns::warn_of_unconfirmed(Task& task, const ReportedRun& run) {
+  report_.remarks.push_back(fmt::format(
+      "Warning: {} failed beside other runs ({}), and then passed alone. Either the runs share a "
+      "file, or the failure depends on timing. To find out, add --jobs 1 --repeat 20.",
+      printable(run.name), run.outcome.summary));
+  print(task, report_.remarks.back() + "\n" + next_steps(run));
 }
 
 // What an application does outside Kafka is not held in step by its requests.
@@ -246,7 +260,7 @@ Result<FinishedRun> TestRuns::run_one(Task& task, const PlannedRun& planned,
     return goes_on();
   };
   const auto keeps = [&](Status status) {
-    return goes_on() && (is_failure(status) ? !is_tentative_ : options_.keep_journals);
+    return goes_on() && (is_failure(status) || options_.keep_journals);
   };
   FinishedRun run = TRY(run_in_worker(task, session_, spec, {on_tick, keeps, store_}));
   // The run itself is content if any fault strikes, but the user has asked for each.

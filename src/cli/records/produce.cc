@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
@@ -17,6 +18,7 @@
 #include "client/admin/txn_admin.h"
 #include "client/producer/producer.h"
 #include "client/producer/transactional_producer.h"
+#include "queue/headers.h"
 
 namespace taffrail::cli {
 namespace {
@@ -269,6 +271,20 @@ Result<client::Record> line_pattern_of(const Produce& options) {
   return record;
 }
 
+/// As milliseconds, the times that draw a note would lie before 1973 or after the year 5000.
+Result<> note_unit_of_schedule(Task& task, Session& session, const client::Record& record) {
+  for (const auto& [name, value] : record.headers) {
+    const int64_t time = parse_number(value.value_or("")).value_or(0);
+    const bool is_early = time < 100'000'000'000;
+    if (name != queue::kDeliverAtHeader || time <= 0 || (!is_early && time < 100'000'000'000'000))
+      continue;
+    TRY(session.out.note(task,
+                         fmt::format("note: {} counts milliseconds since 1970, so a queue {}", name,
+                                     is_early ? "delivers this at once" : "never delivers this")));
+  }
+  return {};
+}
+
 /// Returns a note if the topic does not exist, because its name is then often mistyped.
 Result<std::string> warning_of_new_topic(Task& task, client::Cluster& cluster,
                                          const std::string& name, Instant deadline) {
@@ -290,6 +306,7 @@ struct RecordSource {
 Result<RecordSource> source_of(Task& task, Session& session, const Produce& options,
                                client::Cluster& cluster, Instant deadline) {
   client::Record pattern = TRY(line_pattern_of(options));
+  TRY(note_unit_of_schedule(task, session, pattern));
   const std::string warning = TRY(warning_of_new_topic(task, cluster, options.topic, deadline));
   if (!warning.empty()) TRY(session.out.note(task, warning));
   std::unique_ptr<RecordEncoder> encoder;

@@ -40,10 +40,10 @@ constexpr std::array kKeys = {
                    "Compression level for gzip; -1 is the library's default.", -1, 9},
     TopicConfigKey{"compression.lz4.level", kInt, "9", "compression.lz4.level", false,
                    "Compression level for lz4.", 1, 17},
-    TopicConfigKey{"compression.type", kString, "producer", "compression.type", true,
-                   "The codec with which batches are stored. The value producer keeps the codec "
-                   "that the producer used.",
-                   INT64_MIN, INT64_MAX, kCodecs},
+    TopicConfigKey{
+        "compression.type", kString, "producer", "compression.type", true,
+        "The codec with which batches are stored. By default the producer's codec is kept.",
+        INT64_MIN, INT64_MAX, kCodecs},
     TopicConfigKey{"compression.zstd.level", kInt, "3", "compression.zstd.level", false,
                    "Compression level for zstd.", -131072, 22},
     TopicConfigKey{kValidateKeys, kBoolean, "false", "", true,
@@ -91,9 +91,8 @@ constexpr std::array kKeys = {
                    "log.cleaner.max.compaction.lag.ms", true,
                    "Maximum time that a record stays uncompacted.", 1},
     TopicConfigKey{kRecordBytesConfig, kInt, "2147483639", kRecordBytesConfig, true,
-                   "Maximum size of one record of a compressed batch, after decompression. It is "
-                   "checked when the record is produced.",
-                   1, kAnyRecordBytes},
+                   "Maximum size of one record of a compressed batch, after decompression.", 1,
+                   kAnyRecordBytes},
     TopicConfigKey{"max.message.bytes", kInt, "1048588", "message.max.bytes", true,
                    "Maximum size of a record batch, after compression.", 0},
     TopicConfigKey{"message.timestamp.after.max.ms", kLong, "3600000",
@@ -137,16 +136,14 @@ constexpr std::array kKeys = {
                    "Whether records are uploaded to the bucket, and leave the brokers' disks after "
                    "the local retention."},
     TopicConfigKey{"retention.bytes", kLong, "-1", "log.retention.bytes", true,
-                   "Size of a partition above which its oldest segments are deleted. Only whole "
-                   "segments are deleted. A negative value means no limit."},
+                   "Size of a partition above which its oldest segments are deleted. A negative "
+                   "value means no limit."},
     TopicConfigKey{"retention.ms", kLong, "604800000", "log.retention.ms", true,
                    "How long records are kept. A segment is deleted when all its records are older "
                    "than this. -1 means no limit.",
                    -1},
-    TopicConfigKey{
-        "segment.bytes", kInt, "1073741824", "log.segment.bytes", true,
-        "Size at which a segment is closed and the next begins. Retention deletes whole segments.",
-        1'048'576},
+    TopicConfigKey{"segment.bytes", kInt, "1073741824", "log.segment.bytes", true,
+                   "Size at which a segment is closed and the next begins.", 1'048'576},
     TopicConfigKey{"segment.index.bytes", kInt, "10485760", "log.index.size.max.bytes", false,
                    "The size of an index file.", 4},
     TopicConfigKey{"segment.jitter.ms", kLong, "0", "log.roll.jitter.ms", false,
@@ -155,11 +152,11 @@ constexpr std::array kKeys = {
         "segment.ms", kLong, "604800000", "log.roll.ms", true,
         "Time after its first record at which a segment is closed, even if it is not full.", 1},
     TopicConfigKey{"taffrail.backup", kBoolean, "false", "taffrail.backup", true,
-                   "Whether records are uploaded to the bucket for backups. Those of a tiered "
-                   "topic always are."},
+                   "Whether records are uploaded to the bucket for backups. A tiered topic is "
+                   "always uploaded."},
     TopicConfigKey{kCheckOffsetsConfig, kBoolean, "false", "", true,
-                   "Whether a batch is appended only if its base offset is the offset at which the "
-                   "log ends. The schema registry sets it on its topic. Ordinary producers and "
+                   "Whether a batch is appended only if its base offset equals the log's end "
+                   "offset. The schema registry sets it on its topic. Ordinary producers and "
                    "transactions cannot write to such a topic."},
     TopicConfigKey{kDeliverCachedConfig, kBoolean, "false", "", true,
                    "Whether consumers with read_uncommitted get a record when a majority of the "

@@ -96,9 +96,8 @@ NodeSetting node_data() {
           "text or list",
           fmt::format("1 to {} paths", kDirectoriesMax),
           kRequired,
-          "The data directory, or a list with one directory for each disk. Partitions are spread "
-          "over the directories, and a failed disk stops only its own partitions. The number and "
-          "order of directories cannot change later.",
+          "The data directory, or a list with one directory for each disk. A failed disk stops "
+          "only its own partitions. The number and order of directories cannot change later.",
           ConfigType::kString,
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             if (const auto* many = std::get_if<std::vector<std::string>>(&g.value))
@@ -153,8 +152,7 @@ NodeSetting cluster_alias() {
           "",
           "",
           "The cluster id that clients see. It is fixed when the cluster is created, and is random "
-          "by default. A "
-          "new node does not join a cluster that was given a different id.",
+          "by default.",
           {},
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             const std::string id = TRY(text_of_given(g));
@@ -193,8 +191,8 @@ NodeSetting consumer_migration() {
           "text",
           kPolicies,
           std::string(group::migration_name(group::Options().consumer_migration)),
-          "Whether a group with members may change its protocol: from classic to consumer "
-          "(upgrade), from consumer to classic (downgrade), in both directions, or not at all.",
+          "Whether a group with members may change from the classic to the consumer protocol "
+          "(upgrade) or back (downgrade).",
           ConfigType::kString,
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             const auto policy = group::find_migration(TRY(text_of_given(g)));
@@ -224,17 +222,16 @@ std::vector<NodeSetting> share_and_streams_settings() {
              "Maximum number of records that a share group has locked in one partition."),
       number({"share.deliveries", "group.share.delivery.count.limit", ConfigType::kInt}, 2, 10,
              FIELD(groups.share.queue.delivery_limit),
-             "How many deliveries of a record may fail. The record then goes to the dead-letter "
-             "topic, or is skipped if there is none."),
-      number({"share.sessions", "group.share.max.share.sessions", ConfigType::kInt}, 1, INT32_MAX,
-             FIELD(queues.sessions_max),
-             "Maximum number of share sessions on this node. A member has a session on each node "
-             "from which it fetches."),
+             "How many deliveries of a record may fail before the group gives the record up."),
+      number(
+          {"share.sessions", "group.share.max.share.sessions", ConfigType::kInt}, 1, INT32_MAX,
+          FIELD(queues.sessions_max),
+          "Maximum number of share sessions on this node. Each member that fetches here has one."),
       number({"share.groups_per_partition"}, 1, 1000, FIELD(queues.per_partition_max),
              "Maximum number of share groups that read one partition."),
       size_bytes({"share.memory_bytes"}, 1 << 20, kSizeMax, FIELD(queues.memory),
                  "Memory in which each shard tracks the unfinished records of share groups. At the "
-                 "limit no new records are delivered. A cgroup's limit may lower the default."),
+                 "limit no new records are delivered."),
       time_ms({"share.drain_ms"}, FIELD(queues.drain_max),
               "How long a planned change of leader waits for running jobs.", INT32_MAX, 0),
       time_ms({"share.stop_ms"}, FIELD(queues.stop_max),
@@ -267,18 +264,18 @@ std::vector<NodeSetting> mirror_settings() {
        "text",
        "",
        "",
-       "The directory that holds a client's file NAME.properties for each source of a mirror, "
-       "and a file NAME.toml for each bucket of `backup restore --from`. "
-       "Every node needs the files, including nodes that are controllers only.",
+       "The directory with a client configuration NAME.properties for each source of a mirror, and "
+       "a file NAME.toml for each bucket of `backup restore --from`. Every node needs the files, "
+       "including separate controllers.",
        {},
        [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
          c.mirror.sources_dir = TRY(text_of_given(g));
          return {};
        },
        [](const NodeConfig& c, const std::string&) { return c.mirror.sources_dir; }},
-      size_bytes({"mirror.memory_bytes"}, 64 << 10, kSizeMax, FIELD(mirror.memory),
-                 "Memory in which each shard holds the records of mirrors, from their fetch until "
-                 "they are committed. One fetch uses up to 3/8 of it, but at least one batch."),
+      size_bytes(
+          {"mirror.memory_bytes"}, 64 << 10, kSizeMax, FIELD(mirror.memory),
+          "Memory in which each shard holds the records of mirrors until they are committed."),
   };
 }
 
@@ -288,17 +285,16 @@ std::vector<NodeSetting> all_setting_rows() {
       node_rack(),
       flag({"node.controller_only"}, FIELD(controller_only),
            "Whether the node keeps only the cluster's metadata, as with Kafka's "
-           "process.roles=controller. It then has no partitions and no listener for clients."),
+           "process.roles=controller."),
       node_data(),
       flag({"node.new"}, FIELD(may_be_new),
            "Whether the node may start on an empty data directory. Set it to false after the first "
            "start, so that an unmounted disk is not mistaken for a new one. To replace a disk, set "
            "it to true for one start."),
       by_machine("cores", number({"node.shards"}, 1, 1024, FIELD(shards),
-                                 "Number of threads, each of which serves some of the partitions. "
-                                 "A new node has one for each core, up to 16, and at least one for "
-                                 "each data directory. Later starts keep that number unless you "
-                                 "set another. A change moves partitions between threads.")),
+                                 "Number of threads that serve partitions. A new node has one for "
+                                 "each core, up to 16, and at least one for each data directory. "
+                                 "Later starts keep that number unless you set another.")),
       number({"node.poll_us"}, -1, 10'000, FIELD(poll_us),
              "How long a shard polls for work before it sleeps. Polling lowers latency but uses "
              "CPU time. With -1, the node chooses 50, or 0 if it has a CPU quota or fewer than "
@@ -312,13 +308,12 @@ std::vector<NodeSetting> all_setting_rows() {
            "Whether the node takes back the leadership of partitions for which it is the preferred "
            "(first) replica."),
       // librdkafka waits up to 10 s before it connects again to a broker that was down.
-      number({"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
-              ConfigType::kLong},
-             11, INT32_MAX, FIELD(leader_return_seconds),
-             "How often the node checks for leaderships to take back (see node.leader_return). The "
-             "first check comes this long "
-             "after the node starts.",
-             "seconds"),
+      number(
+          {"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
+           ConfigType::kLong},
+          11, INT32_MAX, FIELD(leader_return_seconds),
+          "Interval between the checks of node.leader_return, and the time until the first check.",
+          "seconds"),
       cluster_seeds(),
       cluster_alias(),
       cluster_generation(),
@@ -333,18 +328,16 @@ std::vector<NodeSetting> all_setting_rows() {
       address(
           {"listen.<NAME>.bind", "listeners"}, kRequired,
           [](NodeConfig& c, const std::string& n) -> Endpoint& { return c.listeners[n].bind; },
-          "Address on which the node listens for clients. A node has one listener or more; the "
-          "usual name is PLAINTEXT."),
+          "Address on which the node listens for clients. The usual NAME is PLAINTEXT."),
       address(
           {"listen.<NAME>.advertise", "advertised.listeners"}, "as bound",
           [](NodeConfig& c, const std::string& n) -> Endpoint& {
             return c.listeners[n].advertised;
           },
-          "Address that the clients of this listener are given to connect to."),
+          "Address that clients use to connect to this listener."),
       address(
           {"http.bind"}, "", [](NodeConfig& c, const std::string&) -> Endpoint& { return c.http; },
-          "Address on which the node serves health checks and metrics over HTTP. If it is not set, "
-          "the node has no HTTP endpoint."),
+          "Address on which the node serves health checks and metrics over HTTP."),
       flag({"http.group_offsets"}, FIELD(http_group_offsets),
            "Whether the metrics include taffrail_group_offset, which has a series for each group "
            "and partition."),
@@ -356,8 +349,7 @@ std::vector<NodeSetting> all_setting_rows() {
              "replicas."),
       flag({"topics.pack_small"}, FIELD(pack_small_topics),
            "Whether a new topic of 2 to 8 partitions uses one shard of each data directory, so "
-           "that its partitions share their syncs. If false, it is spread over the shards, as "
-           "larger topics are."),
+           "that its partitions share their syncs."),
       flag({"topics.auto_create", "auto.create.topics.enable", ConfigType::kBoolean},
            FIELD(auto_create_topics),
            "Whether a topic is created automatically when a client asks for it."),
@@ -377,9 +369,8 @@ std::vector<NodeSetting> all_setting_rows() {
              "Number of partitions with which __consumer_offsets is created."),
       number({"groups.replicas", "offsets.topic.replication.factor", ConfigType::kShort}, 1, 1000,
              FIELD(groups.offsets_replicas),
-             "Number of replicas with which __consumer_offsets is created. The number is reduced "
-             "if the cluster has too few brokers. With three brokers or more, it is always at "
-             "least three."),
+             "Number of replicas with which __consumer_offsets is created. A small cluster uses "
+             "fewer, but a cluster of three or more brokers uses at least three."),
       size_bytes({"groups.segment_bytes", "offsets.topic.segment.bytes", ConfigType::kInt}, 1 << 20,
                  INT32_MAX, FIELD(offsets_segment_bytes),
                  "The segment.bytes with which __consumer_offsets is created."),
@@ -397,7 +388,7 @@ std::vector<NodeSetting> all_setting_rows() {
              "Maximum number of members of a group that uses the classic protocol."),
       number({"groups.consumer_size", "group.consumer.max.size", ConfigType::kInt}, 1, INT32_MAX,
              FIELD(groups.consumer_size_max),
-             "Maximum number of members of a group that uses the consumer protocol (KIP-848)."),
+             "Maximum number of members of a group that uses the consumer protocol."),
       time_ms({"groups.first_wait_ms", "group.initial.rebalance.delay.ms", ConfigType::kInt},
               FIELD(groups.initial_rebalance_delay),
               "How long a new group waits for more members before its first rebalance.", INT32_MAX,
@@ -432,9 +423,8 @@ std::vector<NodeSetting> all_setting_rows() {
       number(
           {"transactions.replicas", "transaction.state.log.replication.factor", ConfigType::kShort},
           1, 1000, FIELD(transactions.replicas),
-          "Number of replicas with which __transaction_state is created. The number is reduced if "
-          "the cluster has too few brokers. With three brokers or more, it is always at least "
-          "three."),
+          "Number of replicas with which __transaction_state is created. A small cluster uses "
+          "fewer, but a cluster of three or more brokers uses at least three."),
       number({"transactions.min_in_sync", "transaction.state.log.min.isr"}, 0, 1000,
              FIELD(transactions_min_in_sync),
              "The min.insync.replicas with which __transaction_state is created. 0 uses the "
@@ -459,8 +449,7 @@ std::vector<NodeSetting> all_setting_rows() {
       time_ms({"raft.election_min_ms"}, FIELD(raft.election_min),
               "Minimum time without a heartbeat before a follower starts an election."),
       time_ms({"raft.election_max_ms"}, FIELD(raft.election_max),
-              "Maximum time without a heartbeat before a follower starts an election. Each timeout "
-              "is chosen at random between the minimum and the maximum."),
+              "Maximum time without a heartbeat before a follower starts an election."),
       size_bytes({"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
                  "Maximum size of a file of the write-ahead log. A file is also limited to 1/32 of "
                  "its disk. The default "
@@ -469,9 +458,8 @@ std::vector<NodeSetting> all_setting_rows() {
           "by memory",
           size_bytes(
               {"storage.memory_bytes"}, 1 << 20, kSizeMax, FIELD(storage.memory),
-              "Memory in which each shard caches recent records. By default the shards share "
-              "an eighth of the memory of the machine or container, with at most 128 MiB for "
-              "each. `serve --check` shows the result.")),
+              "Memory in which each shard caches recent records. By default the shards share an "
+              "eighth of the memory of the machine or container, with at most 128 MiB for each.")),
       size_bytes(
           {"storage.compaction_memory_bytes", "log.cleaner.dedupe.buffer.size", ConfigType::kLong},
           1 << 20, kSizeMax, FIELD(storage.compaction_memory),
@@ -495,14 +483,12 @@ std::vector<NodeSetting> all_setting_rows() {
               "nodes."),
       // With the minimum, every broker can compact a batch that decompresses to 32 MiB.
       size_bytes({"limits.decompressed_bytes"}, 80 << 20, kSizeMax, FIELD(decompressed_bytes),
-                 "Memory in which a shard decompresses one batch, whatever the topic's configs "
-                 "are. Large batches are read in pieces."),
+                 "Memory in which a shard decompresses one batch."),
       flag({"limits.check_compressed"}, FIELD(check_compressed),
            "Whether a compressed batch is checked record by record, as Kafka does. Without the "
            "check one faulty producer can make consumers skip the records of others."),
       size_bytes({"limits.request_bytes", "socket.request.max.bytes", ConfigType::kInt}, 1024,
-                 INT32_MAX, FIELD(server.request_bytes_max),
-                 "Maximum size of a request. A larger request closes the connection."),
+                 INT32_MAX, FIELD(server.request_bytes_max), "Maximum size of a request."),
       size_bytes({"limits.memory_bytes", "queued.max.request.bytes", ConfigType::kLong}, 1 << 20,
                  kSizeMax, FIELD(server.memory),
                  "Memory for the requests and responses of all clients. With more than four shards "
@@ -515,9 +501,7 @@ std::vector<NodeSetting> all_setting_rows() {
              1, 100'000, FIELD(server.partitions_per_page),
              "Maximum number of partitions in a DescribeTopicPartitions response."),
       number({"limits.connections", "max.connections", ConfigType::kInt}, 1, 10'000'000,
-             FIELD(server.connections_max),
-             "Maximum number of connections on each listener. Further connections are closed at "
-             "once."),
+             FIELD(server.connections_max), "Maximum number of connections on each listener."),
       time_ms({"limits.idle_ms", "connections.max.idle.ms", ConfigType::kLong},
               FIELD(server.idle_max), "A connection that is idle for this long is closed."),
   };

@@ -118,8 +118,8 @@ NodeSetting listener_mechanisms() {
   return converted<Mechanisms>(
       {"listen.<NAME>.mechanisms", "sasl.enabled.mechanisms"}, "list", all,
       FIELD_OF(listeners[name].security.mechanisms),
-      "How clients of this listener may log in. The default is both SCRAM mechanisms. A listener "
-      "with TLS adds PLAIN to that default, and also adds OAUTHBEARER if oauth.keys is set.",
+      "How clients of this listener may log in. The default is both SCRAM mechanisms. TLS adds "
+      "PLAIN, and also OAUTHBEARER if oauth.keys is set.",
       [=](const GivenSetting& given) -> Result<Mechanisms> {
         Mechanisms mechanisms;
         for (const std::string& text : TRY(list_of_given(given))) {
@@ -198,7 +198,7 @@ std::vector<NodeSetting> tls_settings(const FieldOf<security::TlsConfig>& of) {
       one_text({"tls.password_file", "ssl.keystore.password"}, TLS_FIELD(password_file),
                "A file with the password of the certificate's file or of the key."),
       one_text({"tls.client_auth", "ssl.client.auth"}, TLS_FIELD(client_auth),
-               "Whether clients present a certificate. The default is none.",
+               "Whether clients present a certificate: none (the default), requested or required.",
                {"none", "requested", "required"}),
       one_text(
           {"tls.trusted", "ssl.truststore.location"}, TLS_FIELD(trusted),
@@ -207,7 +207,7 @@ std::vector<NodeSetting> tls_settings(const FieldOf<security::TlsConfig>& of) {
                TLS_FIELD(trusted_password_file),
                "A file with the password of the trust store in tls.trusted."),
       many_texts({"tls.versions", "ssl.enabled.protocols"}, TLS_FIELD(versions),
-                 "The versions of TLS that clients may use. The default is both.",
+                 "The versions of TLS that clients may use. The default is TLSv1.2 and TLSv1.3.",
                  {"TLSv1.2", "TLSv1.3"}),
       many_texts({"tls.suites", "ssl.cipher.suites"}, TLS_FIELD(suites),
                  "The cipher suites that clients may use, by their IANA names."),
@@ -264,9 +264,10 @@ std::vector<NodeSetting> token_settings() {
       many_texts({"oauth.audiences", "sasl.oauthbearer.expected.audience"},
                  FIELD_OF(security.oauth.audiences), "A token must name one of these audiences."),
       flag({"oauth.any_issuer"}, FIELD(security.oauth.any_issuer),
-           "Replaces oauth.issuer. Unsafe if the keys also sign the tokens of other tenants."),
+           "Whether any issuer is accepted. That is unsafe if the keys also sign the tokens of "
+           "other tenants."),
       flag({"oauth.any_audience"}, FIELD(security.oauth.any_audience),
-           "Replaces oauth.audiences. Tokens for any other service can then log in."),
+           "Whether any audience is accepted. Tokens for other services can then log in."),
       oauth_keys(),
       one_text({"oauth.keys_token_file"}, FIELD_OF(security.oauth.keys_token_file),
                "A file with a bearer token for fetching oauth.keys."),
@@ -345,8 +346,8 @@ std::vector<NodeSetting> gateway_settings() {
           "Whether the gateway refuses every change from the console. Programs can still "
           "register schemas and write records."),
       plain({"gateway.memory_bytes"}, "bytes", "0, or at least 67108864", FIELD(gateway.memory),
-            "The gateway's memory. With 0 it is three quarters of a container of its own, or else "
-            "a quarter of the container or machine.",
+            "The gateway's memory budget. With 0, a gateway in its own container takes three "
+            "quarters of the memory, and any other takes a quarter.",
             [](ByteCount& into, const GivenSetting& given) -> Result<> {
               into = static_cast<ByteCount>(TRY(number_of(given, 0, INT64_MAX)));
               if (into > 0 && into < 64_MiB)
@@ -383,13 +384,10 @@ std::vector<NodeSetting> tier_settings() {
   return {
       one_text({"tier.url"}, FIELD_OF(tier.url),
                "The bucket for backups and tiered topics, as s3://BUCKET or s3://BUCKET/PREFIX. "
-               "Every node needs the same url and endpoint, including nodes that are controllers "
-               "only."),
+               "Every node needs the same url and endpoint, including separate controllers."),
       one_text({"tier.endpoint"}, FIELD_OF(tier.endpoint),
-               "The https or http address of the S3 service, without the bucket's name. It is "
-               "required with tier.url."),
-      one_text({"tier.region"}, FIELD_OF(tier.region),
-               "The region for which requests are signed. It is required with tier.url."),
+               "The https or http address of the S3 service, without the bucket's name."),
+      one_text({"tier.region"}, FIELD_OF(tier.region), "The region for which requests are signed."),
       flag({"tier.path_style"}, FIELD(tier.path_style),
            "Whether requests name the bucket in their path instead of their host name."),
       one_text({"tier.credentials"}, FIELD_OF(tier.credentials),
@@ -402,7 +400,7 @@ std::vector<NodeSetting> tier_settings() {
                "optionally for container, the file holds the token."),
       one_text({"tier.credentials_url"}, FIELD_OF(tier.credentials_url),
                "The address of the token service (web-identity), of the container's credentials "
-               "(container), or of the metadata service (instance). These sources require it."),
+               "(container), or of the metadata service (instance)."),
       one_text({"tier.role"}, FIELD_OF(tier.role),
                "The ARN of the role that a web identity assumes."),
       one_text({"tier.trusted_file"}, FIELD_OF(tier.trusted_file),
@@ -415,9 +413,9 @@ std::vector<NodeSetting> tier_settings() {
       one_text({"tier.encryption_key"}, FIELD_OF(tier.encryption_key),
                "The id, alias or ARN of the KMS key that each upload names. By default the "
                "service chooses the key."),
-      size_bytes({"tier.memory_bytes"}, 4 << 20, int64_t{1} << 46, FIELD(tier.memory),
-                 "Memory that each shard may use for the bucket, half for uploads and half for "
-                 "reads. It is allocated on demand. A cgroup's limit may lower the default."),
+      size_bytes(
+          {"tier.memory_bytes"}, 4 << 20, int64_t{1} << 46, FIELD(tier.memory),
+          "Memory that each shard may use for the bucket, half for uploads and half for reads."),
   };
 }
 

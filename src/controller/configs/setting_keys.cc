@@ -33,11 +33,10 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"background.threads", kInt, "10", "", false, "Number of threads for background tasks.", 1},
     {"config.providers", kList, "", "", false, "Plugins that supply the values of other configs."},
     {kDeadLetterCreationConfig, kBoolean, "false", "", true,
-     "Whether a dead-letter topic that does not exist is created for its first dead letter. Such a "
-     "topic has unlimited retention."},
+     "Whether a missing dead-letter topic is created, with unlimited retention, for its first dead "
+     "letter."},
     {kDeadLetterPrefixConfig, kString, "dlq.", "", true,
-     "The prefix that the name of a dead-letter topic must have when it is set for a group. If it "
-     "is empty, any name is allowed."},
+     "The prefix that the name of a group's dead-letter topic must have. It may be empty."},
     {"follower.fetch.last.tiered.offset.enable", kBoolean, "false", "", true,
      "Whether a tiered partition drops its uploaded records from the disks when a move begins, so "
      "that the new replica copies only the rest."},
@@ -164,15 +163,14 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"ssl.secure.random.implementation", kString, "", "", false, kTunesJava},
     {"ssl.trustmanager.algorithm", kString, "PKIX", "", false, kTunesJava},
     {kBackupIntervalConfig, kLong, "300000", "", true,
-     "Interval between two backups in the bucket. It is set for all brokers.", 10, 31'536'000'000},
+     "Interval between two backups in the bucket.", 10, 31'536'000'000},
     {kBackupRetentionConfig, kLong, "86400000", "", true,
-     "How long a backup is kept; at least four intervals. It is set for all brokers.", 40},
+     "How long a backup is kept; at least four intervals.", 40},
     {"taffrail.balance", kBoolean, "true", "", true,
-     "Whether the cluster spreads replicas and leaders over its brokers by itself. It is set for "
-     "all brokers, by `cluster balance --stop` and `--start`."},
+     "Whether the cluster spreads replicas and leaders over its brokers by itself."},
     {"taffrail.balance.disk.percent", kInt, "80", "", true,
      "The balancer fills no disk beyond this percentage. It moves replicas off a disk that is more "
-     "than five points above it (85% by default). It is set for all brokers.",
+     "than five points above it.",
      1, 90},
     {kTelemetryConfig, kBoolean, "false", "", true,
      "Whether clients are offered the telemetry requests, which give them an instance id."},
@@ -181,17 +179,13 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"taffrail.max.connections.per.user.overrides", kString, "", "", true,
      "The limits of particular users, as a list of NAME:COUNT."},
     {kMirrorIntervalConfig, kInt, "5000", "", true,
-     "Interval at which mirrors copy their sources' topics, configs, group offsets, users and "
-     "rules. Records are copied continuously. It is set for all brokers.",
-     10, 3'600'000},
+     "Interval at which mirrors copy everything except records.", 10, 3'600'000},
     {kRelayIntervalConfig, kInt, "250", "", true,
-     "How long the records of topics with taffrail.relay are gathered into one object. It is set "
-     "for all brokers.",
-     10, 1000},
+     "How long the records of topics with taffrail.relay are gathered into one object.", 10, 1000},
     {"taffrail.retention.paused", kBoolean, "false", "", true,
      "If true, retention and compaction delete no records, and group offsets and transactional ids "
-     "do not expire. The cluster sets it for all brokers "
-     "after an offline restore, and after a recovery that may have lost metadata."},
+     "do not expire. The cluster sets it after an offline restore, and after a recovery that may "
+     "have lost metadata."},
     {"taffrail.retire", kString, "none", "", true,
      "What to move off this broker: leaders (set by `cluster drain`) or replicas (set by `cluster "
      "decommission`). With replicas, the broker is unregistered once it is empty.",
@@ -203,11 +197,10 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kUserSchemasBytesConfig, kLong, "134217728", "", true,
      "Maximum size of the stored schemas that one user has registered.", 0, kLongMax},
     {kStrictConfig, kBoolean, "true", "", true,
-     "If false, brokers only warn of clients that version 0.4 served and later versions refuse. An "
-     "upgrade from that version sets it to false for all brokers."},
+     "If false, brokers only warn of clients that version 0.4 served and later versions refuse."},
     {kTopicLimitsConfig, kString, "", "", true,
      "The partitions, replicas and configs that topics may have, as a list of NAME=ALLOWED. Append "
-     "a dot and a prefix to bound only the topics with that prefix. It is set for all brokers."},
+     "a dot and a prefix to bound only the topics with that prefix."},
     {"taffrail.trash.retention.ms", kLong, "86400000", "", true,
      "How long the logs of deleted topics and of moved replicas stay in the trash at most.", 0,
      kLongMax},
@@ -239,9 +232,7 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "Where the group starts in a topic that is new to it: latest, earliest, or by_duration: and "
      "an ISO 8601 duration, such as by_duration:PT1H."},
     {"share.delivery.count.limit", kInt, "5", "group.share.delivery.count.limit", true,
-     "How many deliveries of a record may fail. The record then goes to the dead-letter topic, or "
-     "is skipped if there is none.",
-     2, 10},
+     "How many deliveries of a record may fail before the group gives the record up.", 2, 10},
     {"share.heartbeat.interval.ms", kInt, "5000", "group.share.heartbeat.interval.ms", true,
      "Interval at which the members of this group send heartbeats.", 5'000, 15'000},
     {"share.isolation.level", kString, "read_uncommitted", "", true,
@@ -284,7 +275,7 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
     {"taffrail.share.delay.ms", kLong, "0", "", true,
      "How long after the timestamp of its batch a record is first delivered.", 0, 31'536'000'000},
     {"taffrail.share.delivery.count.limit", kInt, "5", "", true,
-     "Replaces share.delivery.count.limit. The brokers' bounds apply only where they are set.", 1,
+     "Replaces share.delivery.count.limit. The brokers' bounds apply only if you have set them.", 1,
      100},
     {kShareFilterConfig, kString, "", "", true,
      "key=EXPRESSION or header.NAME=EXPRESSION, with a regular expression of RE2. Records that do "
@@ -295,15 +286,15 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "counts as a failed delivery.",
      0, 100},
     {"taffrail.share.max.waiting", kInt, "10000", "", true,
-     "Maximum number of retries, blocked keys, and scheduled records with order per key in one "
-     "partition. Consecutive records with the same due time and attempts count as one. At "
-     "the limit no new records are delivered.",
+     "Maximum number of waiting retries and blocked keys in one partition. With order per key, "
+     "scheduled records count too. Consecutive records with the same due time and attempts count "
+     "as one. At the limit no new records are delivered.",
      1, 100'000},
     {"taffrail.share.order", kString, "none", "", true,
      "With key, a record is delivered only when all earlier records of its key are finished.",
      INT64_MIN, kLongMax, "none,key"},
     {"taffrail.share.record.lock.duration.ms", kInt, "30000", "", true,
-     "Replaces share.record.lock.duration.ms. The brokers' bounds apply only where they are set.",
+     "Replaces share.record.lock.duration.ms. The brokers' bounds apply only if you have set them.",
      1000, 43'200'000},
 });
 static_assert(std::ranges::is_sorted(kGroupKeys, {}, &TopicConfigKey::name));

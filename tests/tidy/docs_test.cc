@@ -200,6 +200,17 @@ TEST(Docs, EveryPageIsListedForItsReadersWithinTwoLinksOfTheReadme) {
   }
 }
 
+TEST(Docs, ThePagesForUsersHaveAtMost45000Words) {
+  size_t words = 0;
+  for (const auto& [path, file] : Tree::get().papers()) {
+    const bool is_page = path.starts_with("docs/") && path.ends_with(".md");
+    if (path != "README.md" && (!is_page || path.starts_with("docs/internals/"))) continue;
+    std::istringstream text(file.text);
+    for (std::string word; text >> word;) ++words;
+  }
+  EXPECT_LE(words, 45'000U) << "move reasons and rare cases to docs/internals";
+}
+
 TEST(Docs, SourceFilesThatDocumentsNameExist) {
   const std::regex named(
       R"(`((?:src|net|storage|consensus|sim|tests|fuzz)/[\w./-]+\.(?:cc|h|txt|py))`)");

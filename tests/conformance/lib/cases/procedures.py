@@ -29,6 +29,7 @@ PAGES_NOT_RUN = {
     "single-sign-on": "tests/console/sign_on_test.js runs it",
     "sizing": NO_STEPS,
     "tenants": "tests/access/tenants_sim.cc and simulated runs set those limits",
+    "zones": "tests/conformance/zones runs it",
 }
 NOT_RUN = {
     "backups: Erasure": NO_STEPS,
@@ -55,6 +56,7 @@ NOT_RUN = {
     "troubleshooting: Old records are not deleted": NO_STEPS,
     "troubleshooting: A move does not finish": "simulated runs place that damage",
     "troubleshooting: An administrative request times out": NO_STEPS,
+    "upgrading: From a version before 0.6": "tests/released/roll and switch upgrade from 0.5",
     "upgrading: From a version before 0.4": OLD_RELEASE,
     "upgrading: From a version before 0.3": OLD_RELEASE,
 }

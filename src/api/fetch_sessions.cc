@@ -91,8 +91,7 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
   const bool fits = fits_session(request);
   if (fits) ask_for(session, request);
   // The client asks for everything again, and is then served without a session.
-  if (!fits || session.places.size() > kSessionPartitionsMax ||
-      partition_count_ > limits_.partitions) {
+  if (!fits || session.places.size() > kSessionPartitionsMax || !make_space(now, 0, 0)) {
     end(id);
     return {ErrorCode::kFetchSessionIdNotFound, 0, false};
   }
@@ -238,9 +237,7 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
 
 int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now) {
   const size_t partitions = partitions_in(request);
-  if (partitions == 0 || partition_count_ + partitions > limits_.partitions ||
-      !fits_session(request) || !make_space(now))
-    return 0;
+  if (partitions == 0 || !fits_session(request) || !make_space(now, 1, partitions)) return 0;
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id))
     id = static_cast<int32_t>(random_.below(INT32_MAX / shards_) * shards_ + shard_.value);
@@ -252,13 +249,14 @@ int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now
   return id;
 }
 
-bool FetchSessions::make_space(Instant now) {
-  if (sessions_.size() < limits_.sessions) return true;
-  const auto oldest =
-      std::min_element(sessions_.begin(), sessions_.end(),
-                       [](const auto& a, const auto& b) { return a.second.used < b.second.used; });
-  if (oldest == sessions_.end() || now - oldest->second.used < limits_.idle) return false;
-  end(oldest->first);
+bool FetchSessions::make_space(Instant now, size_t sessions, size_t partitions) {
+  while (sessions_.size() + sessions > limits_.sessions ||
+         partition_count_ + partitions > limits_.partitions) {
+    const auto oldest =
+        std::ranges::min_element(sessions_, {}, [](const auto& one) { return one.second.used; });
+    if (oldest == sessions_.end() || now - oldest->second.used < limits_.idle) return false;
+    end(oldest->first);
+  }
   return true;
 }
 

@@ -87,6 +87,7 @@ class Programs final : private client::ClientObserver {
   Result<typename Request::Response> ask_as_limited(Client& c, uint32_t broker,
                                                     const Request& request);
   Result<> exceed_quota(Client& c);
+  Result<> use_raised_quota(Client& c);
   void run_limited(Client& c, Life life);
 
   TwoSites& sites_;

@@ -15,6 +15,18 @@ bool has_records_beyond_quota(const auto& response) {
          response.responses[0].partitions.at(0).records.size_bytes() > 0;
 }
 
+constexpr double kRaised = 1e9;
+
+bool knows_quota(SimCluster& cluster, uint32_t broker, double rate) {
+  const auto knows = [&](BrokerShard* shard) {
+    if (shard == nullptr) return false;
+    const auto& quotas = shard->controller().image().settings().quotas;
+    const auto found = quotas.find({{"client-id", kLimitedClient}});
+    return found != quotas.end() && found->second.begin()->second == rate;
+  };
+  return cluster.serving(broker) && std::ranges::all_of(cluster.node(broker)->shards(), knows);
+}
+
 }  // namespace
 
 template <class Request>
@@ -36,13 +48,7 @@ Result<> Programs::exceed_quota(Client& c) {
   if (topic == nullptr) return fail(Errc::kNotFound);
   const PartitionKey key{topic->id, 0};
   const std::optional<uint32_t> leader = east.leader_of(key);
-  const auto knows_quota = [](BrokerShard* shard) {
-    const QuotaEntity entity{{"client-id", kLimitedClient}};
-    return shard != nullptr && shard->controller().image().settings().quotas.contains(entity);
-  };
-  if (!leader || !east.serving(*leader) ||
-      !std::ranges::all_of(east.node(*leader)->shards(), knows_quota))
-    return fail(Errc::kUnavailable);
+  if (!leader || !knows_quota(east, *leader, 1)) return fail(Errc::kUnavailable);
   const uint64_t life = sites_.world.incarnation(east.broker(*leader));
   const Instant began = sites_.world.now();
   protocol::FetchRequest fetch{.max_bytes = 1};
@@ -67,13 +73,39 @@ Result<> Programs::exceed_quota(Client& c) {
   return {};
 }
 
+// What the client owed at the low rate takes no time at the high one.
+Result<> Programs::use_raised_quota(Client& c) {
+  SimCluster& east = sites_.cluster(kEast);
+  const Topic* topic = history_.find(kEast, kOrders);
+  if (topic == nullptr) return fail(Errc::kNotFound);
+  const PartitionKey key{topic->id, 0};
+  const std::optional<uint32_t> leader = east.leader_of(key);
+  if (!leader || !knows_quota(east, *leader, kRaised)) return fail(Errc::kUnavailable);
+  const uint64_t life = sites_.world.incarnation(east.broker(*leader));
+  protocol::FetchRequest fetch{.max_bytes = 1};
+  fetch.topics.emplace_back().topic_id = key.topic;
+  fetch.topics[0].partitions.push_back({.fetch_offset = history_.log(key).owed_from()});
+  const int32_t throttle_ms = TRY(ask_as_limited(c, *leader, fetch)).throttle_time_ms;
+  if (throttle_ms > 1000 && sites_.world.incarnation(east.broker(*leader)) == life)
+    history_.blame(history_.at(violated("quota", "{} throttles a client whose quota was raised",
+                                        sites_.world.name(east.broker(*leader))),
+                               key));
+  return {};
+}
+
 void Programs::run_limited(Client& c, Life life) {
   const client::ConfigAdmin::QuotaChange quota{{{"client-id", kLimitedClient}},
                                                {{"consumer_byte_rate", 1}}};
   while (!client::ConfigAdmin(c.at(kEast)).alter_quotas(c.task, quota, c.in(2_s)))
     if (!rest(c, life, 3)) return;
+  do {
+    if (!rest(c, life, 3)) return;
+  } while (!exceed_quota(c));
+  const client::ConfigAdmin::QuotaChange raised{quota.entity, {{"consumer_byte_rate", kRaised}}};
+  while (!client::ConfigAdmin(c.at(kEast)).alter_quotas(c.task, raised, c.in(2_s)))
+    if (!rest(c, life, 3)) return;
   while (rest(c, life, 3))
-    if (exceed_quota(c)) return;
+    if (use_raised_quota(c)) return;
 }
 
 }  // namespace taffrail::sim::sites

@@ -1,6 +1,7 @@
 #include "api/access/quotas.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/context.h"
 #include "base/crc32c.h"
@@ -153,6 +154,12 @@ Quotas::Bucket& Quotas::bucket(const QuotaLimit& limit, Instant now) {
   Bucket& bucket = it->second;
   if (fresh) bucket.second.fill(-static_cast<int64_t>(kSamples));
   bucket.touched = now;
+  // A raised quota pays the debt sooner. A lowered one is not charged for the past.
+  const int64_t rate = std::exchange(bucket.per_1000_s, limit.per_1000_s);
+  if (rate < limit.per_1000_s && bucket.paid > now)
+    bucket.paid =
+        now + Duration{static_cast<int64_t>(static_cast<__int128>((bucket.paid - now).ns) * rate /
+                                            limit.per_1000_s)};
   return bucket;
 }
 

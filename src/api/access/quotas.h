@@ -81,6 +81,7 @@ class Quotas {
     std::array<int64_t, kSamples> second{};
     Instant paid;  ///< When all tokens that were taken are there again.
     Instant touched;
+    int64_t per_1000_s = 0;  ///< The rate at which `paid` was priced.
   };
   Bucket& bucket(const QuotaLimit& limit, Instant now);
   static Duration over(Bucket& bucket, const QuotaLimit& limit, int64_t amount, Instant now);

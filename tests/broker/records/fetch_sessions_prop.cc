@@ -213,6 +213,8 @@ TEST(FetchSessions, AreBoundedInNumberAndInPartitions) {
   FetchRequest request = asking({}, first, 1);
   EXPECT_EQ(begin_whole(sessions, request, kByName, kNow + 11_s).refused,
             ErrorCode::kFetchSessionIdNotFound);
+  EXPECT_NE(open({0, 1, 2, 3, 4}, kNow + 30_s), 0) << "both idle ones made space";
+  EXPECT_NE(open({0}, kNow + 50_s), 0) << "a slot was free, but no partition";
 }
 
 // I-N5: whatever happens, what a client knows from increments is what a whole answer would have

@@ -10,9 +10,12 @@
 #include "admin/trash.h"
 #include "admin/undelete_space.h"
 #include "base/internal_topics.h"
+#include "client/admin/access_admin.h"
 #include "client/admin/admin.h"
 #include "client/retry.h"
 #include "consensus/raft/configuration.h"
+#include "controller/mirror/denials.h"
+#include "partition/topic_config.h"
 #include "protocol/messages/delete_topics.h"
 #include "record/builder.h"
 #include "record/control.h"
@@ -127,6 +130,9 @@ class Undeletion {
                             const std::vector<const ClosedLog*>& preferred);
   Result<> append(Task& task, MirrorRequest& request);
   Result<> copy(Task& task, const PartitionKey& key);
+  /// Drops the configs that need a bucket, if the cluster refuses them.
+  Result<> try_creation(Task& task, client::NewTopic& topic);
+  Result<> copy_denials(Task& task);
   Result<MirrorTopic> create(Task& task, const client::NewTopic& topic, const TopicId& source);
   Result<> fill(Task& task, const MirrorTopic& topic);
   Error give_up(Task& task, const MirrorTopic& topic, Error why);
@@ -379,6 +385,42 @@ Result<> Undeletion::copy(Task& task, const PartitionKey& key) {
   return append(task, request);
 }
 
+// The cluster may have given up its bucket or its racks since the deletion.
+Result<> Undeletion::try_creation(Task& task, client::NewTopic& topic) {
+  const auto tried = client::Admin(cluster_).create_topic(task, topic, soon());
+  // The limits of teams bind only this trial. The creation checks any other policy again.
+  if (tried || client::kafka_code(tried.error()) == protocol::ErrorCode::kPolicyViolation)
+    return {};
+  if (client::kafka_code(tried.error()) == protocol::ErrorCode::kInvalidConfig)
+    for (const char* name : {"taffrail.relay", "remote.storage.enable", "taffrail.backup"}) {
+      if (!is_config_true({topic.configs.begin(), topic.configs.end()}, name)) continue;
+      topic.configs.erase(name);
+      options_.on_remark(fmt::format("the new topic lacks {}, because the cluster has refused: {}",
+                                     name, tried.error().message));
+      return try_creation(task, topic);
+    }
+  return std::unexpected(tried.error());
+}
+
+// The rules come first, because they protect the topic.
+Result<> Undeletion::copy_denials(Task& task) {
+  if (name_ == options_.name) return {};
+  client::AccessAdmin access(cluster_);
+  const auto rules = access.rules(task, {}, soon());
+  if (!rules && client::kafka_code(rules.error()) == protocol::ErrorCode::kSecurityDisabled)
+    return {};
+  security::Rules own;
+  for (const security::Rule& rule : TRY(rules)) own.add(rule);
+  std::set<security::Rule> missing;
+  find_missing_denials(own, own, options_.name, name_, missing);
+  if (missing.empty()) return {};
+  const MirrorReply all = TRY(describe_mirrors(task, cluster_, "", soon()));
+  for (const MirrorStatus& mirror : all.mirrors) TRY(check_denials_stay(mirror.record, missing));
+  TRY(access.add_rules(task, {missing.begin(), missing.end()}, soon()));
+  options_.on_remark(fmt::format("{} gets the denials of {}", name_, options_.name));
+  return {};
+}
+
 Result<MirrorTopic> Undeletion::create(Task& task, const client::NewTopic& topic,
                                        const TopicId& source) {
   // By this id the controller tells a repetition of the request from another undelete.
@@ -456,16 +498,14 @@ Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {
   if (!found_.topic) topic.configs["cleanup.policy"] = "delete";
   // Old records would otherwise expire as they arrive.
   topic.configs["retention.ms"] = topic.configs["retention.bytes"] = "-1";
-  // The limits of teams bind only this trial. The creation checks any other policy again.
-  if (const auto tried = client::Admin(cluster_).create_topic(task, topic, soon());
-      !tried && client::kafka_code(tried.error()) != protocol::ErrorCode::kPolicyViolation)
-    return std::unexpected(tried.error());
+  TRY(try_creation(task, topic));
   for (size_t p = 0; p < plans_.size(); ++p) TRY(plan(task, p));
   std::vector<int64_t> sizes;
   sizes.reserve(plans_.size());
   for (const CopyPlan& one : plans_)
     sizes.push_back(one.logs.empty() ? 0 : one.logs[0]->size_bytes);
   space_.emplace(cluster_, name_, std::move(sizes));
+  TRY(copy_denials(task));
   const MirrorTopic made = TRY(create(task, topic, id));
   if (const Result<> filled = fill(task, made); !filled)
     return std::unexpected(give_up(task, made, filled.error()));

@@ -4,6 +4,7 @@
 // and transactions have meanwhile ended without their markers there.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,8 @@ struct UndeleteOptions {
   bool partial = false;     ///< Copies what is left, although committed records may be missing.
   int16_t replicas = -1;    ///< -1: as before, or the default for strays.
   Duration timeout = 30_s;  ///< For each step, because the whole copy may take long.
+  /// It is told how the new topic differs from the old one in its configs and rules.
+  std::function<void(const std::string&)> on_remark = [](const std::string&) {};
 };
 
 struct UndeletedPartition {

@@ -219,6 +219,17 @@ TEST_F(MirrorDecisions, AccessIsCopiedWholeOrNotAtAllUntilAPromotion) {
   EXPECT_TRUE(cluster.records.empty());
 }
 
+TEST_F(MirrorDecisions, ARestoreMayTakeAReservedNameBesideSchemasThatNoMirrorCopies) {
+  const MirrorChange creation{
+      kCreate,
+      {},
+      {{"r", {}, 1, {.source_id = {1, 1}}}, {"_schemas", {}, 1, {.source_id = {2, 2}}}}};
+  EXPECT_EQ(run(creation), kForbidden);
+  east.spec.exclude = "_schemas";
+  EXPECT_EQ(run({kAdd, east}), kDone);
+  EXPECT_EQ(run(creation), kDone);
+}
+
 TEST_F(MirrorDecisions, OnlyTheSameUndeleteMayRepeatItsCreation) {
   MirrorChange creation{kCreate, {}, {{"u", {}, 1, {.source_id = {1, 1}}}}};
   EXPECT_EQ(run(creation), kDone);

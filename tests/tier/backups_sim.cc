@@ -272,20 +272,21 @@ TEST(Backups, ItemsChangeOnlyFromTheirPresentValueAndInThePresentTerm) {
             (ConfigMap{{"a", "1"}}));
 }
 
-TEST(Backups, ArePartialOnceDisabledUploadsLeaveRecordsOut) {
+TEST(Backups, StayWholeBesideATopicWhoseUploadsAreDisabled) {
   BackedUp site(1);
   site.create_tiered();
   site.alter("remote.log.copy.disable", "true");
   EXPECT_TRUE(site.back_up().backup.is_whole);
   site.write("t");
-  const tier::Manifest partial = site.back_up();
-  EXPECT_FALSE(partial.backup.is_whole);
-  EXPECT_THAT(partial.backup.trouble, HasSubstr("remote.log.copy.disable"));
-  EXPECT_EQ(partial.partitions.at(0).end, Offset(10));
+  const tier::Manifest later = site.back_up();
+  EXPECT_TRUE(later.backup.is_whole);
+  EXPECT_FALSE(later.is_whole_in(later.partitions.at(0)));
+  EXPECT_EQ(later.partitions.at(0).end, Offset(10));
   site.run([&](Task& task, client::Cluster& c) {
-    RestoreRecord what;
-    EXPECT_THAT(admin::choose_backup(task, c, what, std::nullopt, site.soon(c)).value().trouble,
-                HasSubstr("is partial, and needs --id"));
+    const RestoreRecord what{.topics = "t", .prefix = "old."};
+    const TierReply done = admin::restore_backup(task, c, what, {}, site.soon(c)).value();
+    EXPECT_EQ(done.restores.at(0).backup, later.backup.id);
+    EXPECT_THAT(done.restores.at(0).remarks, testing::Contains(HasSubstr("in an older state")));
   });
 }
 

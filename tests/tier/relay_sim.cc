@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <rapidcheck/gtest.h>
 
+#include "admin/undelete.h"
 #include "api/tiers.h"
 #include "tier/support/relay_body.h"
 #include "tier/support/ways_back.h"
@@ -112,6 +113,30 @@ TEST(Relay, EachBrokerTellsItsBytesByLinkAndByBucket) {
   EXPECT_GE(by_bucket, 2 * 5 * 400'000);
   EXPECT_GE(by_link, 2 * 5 * 100'000);
   EXPECT_LT(by_link + by_bucket, 2 * 7'000'000);
+}
+
+TEST(Relay, AnUndeleteLeavesOutAConfigThatTheClusterNowRefuses) {
+  bool has_racks = true;
+  Racks site([&](uint32_t, NodeConfig& config) {
+    if (!has_racks) config.rack.reset();
+  });
+  ASSERT_EQ(site.create("t"), "");
+  site.load(1, 10);
+  site.run([&](Task& task, client::Cluster& at) {
+    EXPECT_TRUE(client::Admin(at).delete_topic(task, "t", Bench{task, at}.in()));
+  });
+  has_racks = false;
+  site.world.kill(site.cluster.broker(0));
+  site.world.restart(site.cluster.broker(0));
+  ASSERT_TRUE(site.cluster.await_serving(60_s));
+  site.world.run_for(5_s);
+  site.run([&](Task& task, client::Cluster& at) {
+    std::string remark;
+    const auto on_remark = [&](const std::string& text) { remark = text; };
+    EXPECT_TRUE(admin::undelete(task, at, {.name = "t", .on_remark = on_remark}));
+    EXPECT_THAT(remark, HasSubstr("lacks taffrail.relay"));
+    EXPECT_EQ((Bench{task, at}.read("t")), Values{"rrrrrrrrrr"});
+  });
 }
 
 TEST(Relay, SweepsAfterItsLastUseAndThenLeavesTheBucketAlone) {

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "admin/undelete.h"
+#include "client/admin/access_admin.h"
 #include "client/admin/cluster_admin.h"
 #include "client/admin/queue_admin.h"
 #include "client/consumer/group_member.h"
 #include "client/share/consumer.h"
+#include "controller/controller.h"
 #include "controller/image/rewinds.h"
 #include "sim/kafka/drills/loss_drills.h"
 
@@ -455,6 +457,10 @@ Result<> Trial::undelete() {
   TRY(trim_source(Offset(1)));
   TRY(write(source(), 40));
   Topic& old = *history_.find(at_, name_);
+  security::Rule denial{
+      .name = name_, .principal = "User:bob", .permission = security::Permission::kDeny};
+  const bool is_denied = has_logins(sites_.scenario) &&
+                         client::AccessAdmin(c_.at(at_)).add_rules(c_.task, {denial}, soon());
   TRY(remove(old));
   const Changes limit{{fmt::format("taffrail.topic.limits.{}-back", name_), "retention.ms=..30d"}};
   (void)client::ClusterAdmin(c_.at(at_)).alter_configs(c_.task, {}, limit, soon());
@@ -475,6 +481,11 @@ Result<> Trial::undelete() {
       if (offset >= Offset(1) && (!back.find(offset) || !back.find(offset)->is_same(item)))
         object(history_.at(violated("I-M21 undelete", "offset {} has not come back", offset.value),
                            key));
+    denial.name = as;
+    if (const Controller* newest = sites_.cluster(at_).newest_controller();
+        is_denied && newest != nullptr && newest->image().find_topic(as) != nullptr &&
+        !newest->image().rules().contains(denial))
+      object(violated("I-M21 undelete", "{} lacks the denial of its original", as));
     ++history_.reached["undeletes beside a mirror"];
     break;
   }

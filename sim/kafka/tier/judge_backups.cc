@@ -141,7 +141,15 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
   backup.has_expired |= given_up_.contains(backup.manifest->backup.archive);
   if (backup.has_expired) return;
   ++history_.reached[backup.manifest->backup.is_whole ? "whole backups" : "partial backups"];
-  if (backup.manifest->backup.trouble.starts_with("table-0: remote.log.copy.disable"))
+  // Such a topic has left the backups. It must not keep the last whole one from being replaced.
+  if (backup.manifest->backup.trouble.contains(": remote.log.copy.disable"))
+    history_.blame(
+        violated(kWholeBackup, "the backup {} is partial for a topic that uploads nothing", id));
+  if (std::ranges::any_of(backup.manifest->partitions, [&](const TierPartition& entry) {
+        const auto topic = history_.topics.find(entry.key.topic);
+        return entry.trouble.starts_with("remote.log.copy.disable") &&
+               topic != history_.topics.end() && topic->second.name == kTable;
+      }))
     history_.blame(
         violated(kWholeBackup, "the backup {} does not wait for a topic that is not tiered", id));
   for (const TierPartition& entry : backup.manifest->partitions) {

@@ -43,6 +43,9 @@ Result<> BackingUp::make_mistakes() {
   (void)admin::ask_tiers(c_.task, c_.at(standby()), dry, soon());
   // A late request must stay wrong even if the name is free by then.
   dry.restore.prefix.clear();
+  if (const Topic* copy = history_.find(standby(), kOrders);
+      copy != nullptr && admin::ask_tiers(c_.task, c_.at(standby()), dry, soon()) && copy->exists)
+    object(violated(kReadable, "a dry run lets a restore replace a topic of the other site"));
   const std::pair<const char*, TierRequest> mistakes[] = {
       {"keeps an unknown backup", {.action = Action::kKeep, .name = "unknown"}},
       {"removes an unknown backup", {.action = Action::kRemove, .name = "unknown"}},

@@ -119,6 +119,9 @@ Result<ExitCode> topic_undelete(Task& task, Session& session, const TopicUndelet
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         options.timeout = deadline - cluster.runtime().now();
+        options.on_remark = [&](const std::string& text) {
+          (void)session.out.note(task, "note: " + printable(text));
+        };
         const auto copied = admin::undelete(task, cluster, options);
         if (!copied && copied.error().code == Errc::kExists)
           session.out.suggest("--as NAME copies the records into a topic of another name");

@@ -8,6 +8,7 @@
 #include "base/conditional_append.h"
 #include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
+#include "controller/mirror/filters.h"
 #include "security/identity.h"
 
 namespace taffrail {
@@ -186,15 +187,9 @@ void MirrorDecision::pause_retention(const TopicRecord& topic) {
   out_.records.emplace_back(std::move(paused));
 }
 
-// Gateways write to the topic only while it checks offsets.
 void MirrorDecision::set_schemas_writable(const TopicRecord& topic, bool is_writable) {
   if (topic.name != security::kSchemasTopic || stored_ == nullptr) return;
-  ConfigMap configs = topic.configs;
-  configs.erase(std::string(kCheckOffsetsConfig));
-  const auto policy = configs.find("cleanup.policy");
-  if (is_writable && topic.partitions.size() == 1 && policy != configs.end() &&
-      !policy->second.contains("delete"))
-    configs.emplace(kCheckOffsetsConfig, "true");
+  ConfigMap configs = configs_of_schemas(topic, is_writable);
   if (configs != topic.configs) out_.records.emplace_back(SetConfigs{topic.id, std::move(configs)});
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/conditional_append.h"
 #include "controller/image/cluster_image.h"
 #include "security/identity.h"
 
@@ -22,6 +23,17 @@ bool passes_filters(const MirrorSpec& spec, std::string_view name) {
 
 bool copies_schemas(const MirrorSpec& spec) {
   return passes_filters(spec, security::kSchemasTopic);
+}
+
+// Gateways write to the topic only while it checks offsets.
+ConfigMap configs_of_schemas(const TopicRecord& topic, bool is_writable) {
+  ConfigMap configs = topic.configs;
+  configs.erase(std::string(kCheckOffsetsConfig));
+  const auto policy = configs.find("cleanup.policy");
+  if (is_writable && topic.partitions.size() == 1 && policy != configs.end() &&
+      !policy->second.contains("delete"))
+    configs.emplace(kCheckOffsetsConfig, "true");
+  return configs;
 }
 
 ReservedNames::ReservedNames(const ClusterImage& image) {

@@ -241,8 +241,11 @@ MirrorDecision::Verdict MirrorDecision::create() {
   std::erase_if(unlimited, [](const auto& config) { return is_topic_limits_config(config.first); });
   (void)scratch.apply(SetConfigs{TopicId{}, std::move(unlimited)}, context_.next_index);
   // A super user may recover a topic under any name. The comparison reports a namesake.
-  if (std::ranges::count(change_.topics, security::kSchemasTopic, &MirrorTopic::name) == 0)
-    release_reserved_names(scratch);
+  if (std::ranges::count(change_.topics, security::kSchemasTopic, &MirrorTopic::name) > 0 &&
+      image_.find_topic(std::string(security::kSchemasTopic)) == nullptr)
+    if (auto why = ReservedNames(image_).refusal(security::kSchemasTopic))
+      return Refusal{ErrorCode::kPolicyViolation, *std::move(why)};
+  release_reserved_names(scratch);
   create_copies(scratch);
   if (out_.reply.items.size() == 1) return std::nullopt;
   return Refusal{out_.reply.items[1].error, out_.reply.items[1].message};

@@ -13,6 +13,7 @@
 #include "controller/configs/config_layers.h"
 #include "controller/configs/deletion_settings.h"
 #include "controller/configs/features.h"
+#include "controller/mirror/filters.h"
 #include "runtime/limit.h"
 #include "security/identity.h"
 #include "tier/backup/steward.h"
@@ -45,10 +46,14 @@ Manifest describe_metadata(BrokerContext& broker) {
   ConfigMap defaults = keeping_configs(image, broker.id(), broker.config().static_configs);
   for (const std::string_view name : kDeletionConfigs)
     defaults.emplace(name, find_topic_config_by_synonym(name)->default_value);
-  for (const auto& [id, topic] : image.topics())
-    if (topic.name != kTransactionsTopic)
-      manifest.topics.emplace_back(outline_of(image, topic)).configs =
-          with_cluster_defaults(topic.configs, defaults);
+  for (const auto& [id, topic] : image.topics()) {
+    if (topic.name == kTransactionsTopic) continue;
+    // A restore makes the copy of a registry writable, as a promotion would.
+    const bool is_copied_registry =
+        topic.name == security::kSchemasTopic && topic.mirror.follows(CopyOrigin::kMirror);
+    manifest.topics.emplace_back(outline_of(image, topic)).configs = with_cluster_defaults(
+        is_copied_registry ? configs_of_schemas(topic, true) : topic.configs, defaults);
+  }
   for (const auto& [number, topic] : image.removals().topics())
     manifest.deleted.push_back(topic.id);
   for (const auto& [group, configs] : image.settings().groups)
@@ -283,9 +288,10 @@ class Cut {
     } else if (is_config_true(topic->configs, "remote.storage.enable") &&
                is_config_true(topic->configs, "remote.log.copy.disable") &&
                (has_objects || now.uploaded_bytes == 0)) {
-      lacks_in(entry.key, "remote.log.copy.disable has stopped its uploads");
-      return accept(entry, now,
-                    has_objects && fits ? std::max(now.newest.end, entry.start) : entry.start);
+      // Its owner has taken it out of the backups, so the rest stays whole, and older ones expire.
+      accept(entry, now, has_objects && fits ? std::max(now.newest.end, entry.start) : entry.start);
+      entry.trouble = "remote.log.copy.disable has stopped its uploads";
+      return true;
     } else if (reaches ||
                (now.start > std::max(entry.start, now.newest.end) && now.start >= entry.end)) {
       // No upload is to come that would serve this cut.

@@ -24,8 +24,9 @@ struct Manifest {
   /// The backup is partial only in the partitions that are repeated, or have a `trouble`.
   bool is_whole_elsewhere = false;
 
+  /// Even a whole backup lacks the newest records of a topic whose uploads are disabled.
   bool is_whole_in(const TierPartition& entry) const {
-    return backup.is_whole || (is_whole_elsewhere && !entry.is_repeated && entry.trouble.empty());
+    return entry.trouble.empty() && (backup.is_whole || (is_whole_elsewhere && !entry.is_repeated));
   }
 };
 

@@ -6,6 +6,7 @@
 
 #include "base/internal_topics.h"
 #include "base/text/strings.h"
+#include "controller/mirror/denials.h"
 #include "group/mirror_mark.h"
 #include "group/share/queues.h"
 #include "group/table.h"
@@ -106,22 +107,11 @@ std::vector<security::Rule> Steps::missing_denials(const MirrorAccess& access,
   security::Rules saved;
   if (!record_.source.empty())
     for (const security::Rule& rule : access.rules) saved.add(rule);
-  const auto denials_on = [](const std::string& name) {
-    return security::RuleFilter{.type = security::ResourceType::kTopic,
-                                .pattern = security::PatternType::kMatch,
-                                .name = name,
-                                .permission = security::Permission::kDeny};
-  };
   const security::Rules& own = image().rules();
   std::set<security::Rule> missing;
   for (const MirrorTopic& topic : topics)
     for (const security::Rules* rules : {&own, &std::as_const(saved)})
-      for (security::Rule rule : rules->matching(denials_on(topic.mirror.source_topic))) {
-        if (own.contains(rule) && denials_on(topic.name).matches(rule)) continue;
-        rule.pattern = security::PatternType::kLiteral;
-        rule.name = topic.name;
-        if (!own.contains(rule)) missing.insert(std::move(rule));
-      }
+      find_missing_denials(*rules, own, topic.mirror.source_topic, topic.name, missing);
   return {missing.begin(), missing.end()};
 }
 

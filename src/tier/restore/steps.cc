@@ -7,6 +7,7 @@
 #include "base/text/strings.h"
 #include "client/connection.h"
 #include "controller/image/rewinds.h"
+#include "controller/mirror/denials.h"
 #include "controller/mirror/filters.h"
 #include "controller/tier/configs.h"
 #include "mirror/rounds/round.h"
@@ -161,7 +162,8 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
         odd["partitions that are restored without their missing objects"].push_back(name);
       if (entry.is_borrowing)
         odd["partitions that were borrowing, and are copied to the brokers' disks"].push_back(name);
-      if (!backup.has({topic.id, p}) || entry.is_repeated)
+      if (!backup.has({topic.id, p}) || entry.is_repeated ||
+          (backup.manifest().backup.is_whole && !entry.trouble.empty()))
         odd["partitions that the backup has in an older state, or empty"].push_back(name);
     }
   }
@@ -185,15 +187,21 @@ std::unexpected<Error> Steps::lacks_topic() const {
 
 Result<> Steps::try_creation(Task& task, const std::vector<MirrorTopic>& topics) {
   CreateTopicsCommand trial{{}, /*validate_only=*/true};
-  const ReservedNames reserved(image());
   for (const MirrorTopic& topic : topics) {
-    // A mirror reserves it against the trial, but not against the restore.
-    if (topic.name != security::kSchemasTopic && reserved.refusal(topic.name)) continue;
     trial.topics.push_back({topic.name, topic.partitions, topic.replicas, {}, topic.configs});
     // As for a mirror, the limits of teams do not apply to the pause.
     trial.topics.back().configs.erase(std::string(kRetentionPausedConfig));
   }
-  return submit(task, trial);
+  if (mirror::rounds::leading_term(broker_) != term_) return fail(Errc::kNotLeader);
+  const ControllerReply reply = TRY(broker_.controller().submit(task, trial, soon()));
+  const ReservedNames reserved(image());
+  for (const ItemReply& item : reply.items)
+    // A mirror reserves a name against the trial, which checks that late, but not against a
+    // restore.
+    if (item.error != protocol::ErrorCode::kPolicyViolation ||
+        item.name == security::kSchemasTopic || !reserved.refusal(item.name))
+      TRY(client::check_code(item.error, item.name, item.message));
+  return {};
 }
 
 Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
@@ -202,6 +210,9 @@ Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
   TierReply reply{.backups = {backup.manifest().backup}, .restores = {record_}};
   for (const std::vector<MirrorTopic>& piece : in_creatable_pieces(topics))
     TRY(try_creation(task, piece));
+  const std::vector<security::Rule> denials = missing_denials(backup.manifest().access, topics);
+  for (const auto& [name, mirror] : image().mirrors())
+    TRY(check_denials_stay(mirror, {denials.begin(), denials.end()}));
   for (const MirrorTopic& topic : topics) {
     const bool has_records = backup.has({topic.mirror.source_id, 0});
     reply.topics.push_back({topic.name, {}, topic.partitions, topic.replicas, has_records});

@@ -1,0 +1,21 @@
+// A restored or undeleted topic under another name gets the rules that deny access to its original.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "base/result.h"
+#include "controller/mirror/records.h"
+#include "security/rules.h"
+
+namespace taffrail {
+
+/// Adds to `missing` the rules that `own` lacks to deny on `copy` what `from` denies on `original`.
+void find_missing_denials(const security::Rules& from, const security::Rules& own,
+                          const std::string& original, const std::string& copy,
+                          std::set<security::Rule>& missing);
+
+/// Fails with kInvalid if `mirror` would remove the `missing` rules again.
+Result<> check_denials_stay(const MirrorRecord& mirror, const std::set<security::Rule>& missing);
+
+}  // namespace taffrail

@@ -82,9 +82,9 @@ constexpr Metric kQueueFinished{
     "Number of offsets that a queue has finished since the partition's leader was elected. The "
     "label how gives the outcome, such as accepted, rejected, exhausted (out of attempts) or "
     "dead_lettered."};
-constexpr Metric kQueueStalled{"taffrail_queue_stalled", "gauge", "group, topic, partition, why",
-                               "1 while a queue holds records back or cannot finish them. The "
-                               "series exists only during that time."};
+constexpr Metric kQueueStalled{
+    "taffrail_queue_stalled", "gauge", "group, topic, partition, why",
+    "1 while a queue holds records back or cannot finish them. Otherwise the series is absent."};
 constexpr Metric kShareSessions{
     "taffrail_share_sessions", "gauge", "",
     "Number of share sessions on this broker. The limit is group.share.max.share.sessions."};
@@ -94,16 +94,15 @@ constexpr Metric kMirrorStopped{
     "taffrail_mirror_stopped_partitions", "gauge", "mirror",
     "Number of a mirror's partitions led by this broker that have stopped copying."};
 constexpr Metric kMirrorRecords{"taffrail_mirror_lag_records", "gauge", "mirror",
-                                "Number of offsets that a mirror's partitions led by this broker "
-                                "lack, by the source's last response."};
+                                "Number of offsets left to copy in a mirror's partitions led by "
+                                "this broker, as of the source's last response."};
 constexpr Metric kMirrorLag{
     "taffrail_mirror_lag_seconds", "gauge", "mirror",
-    "Age of the newest state of the source that all partitions led by this broker have copied. It "
+    "How far the slowest of a mirror's partitions led by this broker is behind the source. It "
     "also grows while the source is unreachable, and while a partition is paused or stopped."};
-constexpr Metric kMirrorRound{
-    "taffrail_mirror_round_age_seconds", "gauge", "mirror",
-    "Age of a mirror's last completed round, and so of its groups' offsets. The leader of the "
-    "metadata reports it once it has completed a round."};
+constexpr Metric kMirrorRound{"taffrail_mirror_round_age_seconds", "gauge", "mirror",
+                              "Age of the group offsets that a mirror last copied. The leader of "
+                              "the metadata reports it after copying them once."};
 constexpr Metric kMirrorBytes{"taffrail_mirror_copied_bytes_total", "counter", "mirror",
                               "Bytes of records that this broker has fetched for a mirror."};
 constexpr Metric kTierUploaded{"taffrail_tier_uploaded_bytes_total", "counter", "",
@@ -115,9 +114,9 @@ constexpr Metric kTierFailed{"taffrail_tier_failed_requests_total", "counter", "
                              "Number of requests to the bucket that have failed."};
 constexpr Metric kTierRemoved{"taffrail_tier_removed_objects_total", "counter", "",
                               "Number of objects that this node has removed from the bucket."};
-constexpr Metric kTierMemory{
-    "taffrail_tier_memory_bytes", "gauge", "",
-    "Memory in use for uploads and cold reads. The limit is tier.memory_bytes for each shard."};
+constexpr Metric kTierMemory{"taffrail_tier_memory_bytes", "gauge", "",
+                             "Memory in use for uploads and reads from the bucket. The limit is "
+                             "tier.memory_bytes for each shard."};
 constexpr Metric kTierWaiting{
     "taffrail_tier_waiting_bytes", "gauge", "",
     "Bytes of the partitions led by this broker that are not uploaded yet."};
@@ -128,12 +127,13 @@ constexpr Metric kTierDamaged{
     "Number of needed objects that this broker has found damaged or missing."};
 constexpr Metric kTierUnreachable{"taffrail_tier_bucket_unreachable", "gauge", "",
                                   "1 while this node cannot use the bucket."};
-constexpr Metric kTierShared{"taffrail_tier_bucket_shared", "gauge", "",
-                             "1 while the archive holds backups that this cluster did not write. "
-                             "The leader of the metadata reports it."};
+constexpr Metric kTierShared{
+    "taffrail_tier_bucket_shared", "gauge", "",
+    "1 while this cluster's archive in the bucket holds backups that another cluster wrote. "
+    "The leader of the metadata reports it."};
 constexpr Metric kBackupAge{
     "taffrail_backup_age_seconds", "gauge", "",
-    "Age of the newest whole backup. The leader of the metadata reports it."};
+    "Age of the newest complete backup. The leader of the metadata reports it."};
 constexpr Metric kBackupHold{"taffrail_backup_hold_seconds", "gauge", "",
                              "Time for which the last backup delayed the commits of transactions."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
@@ -148,10 +148,10 @@ constexpr Metric kSyncs{"taffrail_disk_syncs_total", "counter", "directory",
                         "Number of syncs to disk."};
 constexpr Metric kSyncTime{"taffrail_disk_sync_seconds_total", "counter", "directory",
                            "Total time spent in syncs to disk."};
-constexpr Metric kRackBytes{
-    "taffrail_rack_sent_bytes_total", "counter", "route",
-    "Bytes that this broker has replicated to brokers in other racks, by `link` or by `bucket`. "
-    "Snapshots and repairs are not counted."};
+constexpr Metric kRackBytes{"taffrail_rack_sent_bytes_total", "counter", "route",
+                            "Bytes that this broker has replicated to brokers in other racks. The "
+                            "route is link (direct) or bucket. "
+                            "Snapshots and repairs are not counted."};
 constexpr Metric kLanes{"taffrail_lanes", "gauge", "state",
                         "Number of lanes, the replication connections from this broker's threads "
                         "to other brokers. The state is up or down. While a lane is down, its "
@@ -181,9 +181,8 @@ constexpr Metric kAuditLost{
     "Number of events that the audit log left out because of its rate limit."};
 constexpr Metric kExpiry{"taffrail_certificate_expiry_timestamp_seconds", "gauge", "certificate",
                          "Time at which a certificate that the node presents or trusts expires."};
-constexpr Metric kStale{
-    "taffrail_credentials_stale", "gauge", "",
-    "1 while changed files of certificates, secrets or users cannot be loaded."};
+constexpr Metric kStale{"taffrail_credentials_stale", "gauge", "",
+                        "1 while a changed certificate, secret or users file cannot be loaded."};
 constexpr Metric kPlainLinks{"taffrail_plain_links", "gauge", "",
                              "Number of brokers to which this broker is connected without TLS."};
 

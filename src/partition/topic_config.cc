@@ -64,15 +64,15 @@ constexpr std::array kKeys = {
                    "Whether share groups may write dead letters to this topic."},
     TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", true,
                    "Maximum time that the topic's deleted logs stay in the trash, from which they "
-                   "can be undeleted. It applies only if you set it explicitly.",
+                   "can be undeleted. The default is ignored unless you set it explicitly.",
                    0},
     TopicConfigKey{"flush.messages", kLong, kLongMaxText, "log.flush.interval.messages", false,
                    "Records between two syncs; every record is synced at once regardless.", 1},
-    TopicConfigKey{"flush.ms", kLong, kLongMaxText, "log.flush.interval.ms", true,
-                   "Applies only with write.caching. If a record stays unsynced for this long, the "
-                   "replica stops acknowledging from memory until the record is synced. Values "
-                   "above 100 count as 100. This config never delays a sync.",
-                   0},
+    TopicConfigKey{
+        "flush.ms", kLong, kLongMaxText, "log.flush.interval.ms", true,
+        "With write.caching, the longest time for which an acknowledged record may stay unsynced. "
+        "After that time, new acknowledgements wait for the sync. Values above 100 count as 100.",
+        0},
     TopicConfigKey{
         "follower.replication.throttled.replicas", kList, "", "", true,
         "Replicas whose replication is throttled on the follower: PARTITION:BROKER, or * for all."},
@@ -118,17 +118,18 @@ constexpr std::array kKeys = {
     TopicConfigKey{"preallocate", kBoolean, "false", "log.preallocate", false,
                    "Whether a segment's file is allocated when it is created."},
     TopicConfigKey{"remote.copy.lag.bytes", kLong, "-1", "log.remote.copy.lag.bytes", true,
-                   "With tiered storage, the bytes that must follow a segment before it is "
-                   "uploaded, unless remote.copy.lag.ms has passed or a backup needs it; -1 means "
+                   "With tiered storage, a segment is uploaded once this many bytes follow it. "
+                   "remote.copy.lag.ms or a backup can start the upload earlier. -1 means "
                    "local.retention.bytes.",
                    -1},
-    TopicConfigKey{"remote.copy.lag.ms", kLong, "0", "log.remote.copy.lag.ms", true,
-                   "With tiered storage, the age that a segment must have before it is uploaded, "
-                   "unless remote.copy.lag.bytes follow it or a backup needs it; -1 means "
-                   "local.retention.ms.",
-                   -1},
-    TopicConfigKey{"remote.log.copy.disable", kBoolean, "false", "", true,
-                   "With tiered storage, whether uploads and local retention are stopped."},
+    TopicConfigKey{
+        "remote.copy.lag.ms", kLong, "0", "log.remote.copy.lag.ms", true,
+        "With tiered storage, a segment is uploaded once it is this old. remote.copy.lag.bytes or "
+        "a backup can start the upload earlier. -1 means local.retention.ms.",
+        -1},
+    TopicConfigKey{
+        "remote.log.copy.disable", kBoolean, "false", "", true,
+        "If true, a tiered topic stops uploading, and its local retention no longer applies."},
     TopicConfigKey{"remote.log.delete.on.disable", kBoolean, "false", "", true,
                    "Whether tiered storage may be switched off, which deletes the records that are "
                    "only in the bucket."},
@@ -159,9 +160,9 @@ constexpr std::array kKeys = {
                    "offset. The schema registry sets it on its topic. Ordinary producers and "
                    "transactions cannot write to such a topic."},
     TopicConfigKey{kDeliverCachedConfig, kBoolean, "false", "", true,
-                   "Whether consumers with read_uncommitted get a record when a majority of the "
-                   "replicas has it in memory. It needs write.caching, and delays syncs by up to 5 "
-                   "ms. A consumer may then have read a record that a crash loses."},
+                   "Whether consumers with read_uncommitted get a record as soon as a majority of "
+                   "the replicas has it in memory. A crash can then lose a record that was already "
+                   "read. This config needs write.caching, and delays syncs by up to 5 ms."},
     TopicConfigKey{kRelayConfig, kBoolean, "false", "", true,
                    "Whether replication to other racks passes through the bucket, which is cheaper "
                    "and slower. Acknowledgements then wait for a majority, also with acks=1."},
@@ -170,11 +171,12 @@ constexpr std::array kKeys = {
                    "`backup restore` sets it."},
     TopicConfigKey{
         kShareHeadersConfig, kBoolean, "false", "", true,
-        "Whether share groups obey the headers taffrail-deliver-at and taffrail-group "
-        "of this topic's records. To read the headers, the leader has to decompress each batch."},
-    TopicConfigKey{kShareRetainConfig, kBoolean, "false", "", true,
-                   "Whether retention.ms keeps the records that a share group has not finished. "
-                   "retention.bytes still deletes them."},
+        "Whether share groups obey the record headers taffrail-deliver-at (when to deliver) and "
+        "taffrail-group (to which group). The leader then has to decompress each batch."},
+    TopicConfigKey{
+        kShareRetainConfig, kBoolean, "false", "", true,
+        "Whether records that a share group has not finished are kept beyond retention.ms. "
+        "retention.bytes still deletes them."},
     TopicConfigKey{"unclean.leader.election.enable", kBoolean, "false",
                    "unclean.leader.election.enable", false,
                    "Whether a replica that may lack acknowledged records can be made the leader."},

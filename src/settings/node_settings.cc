@@ -172,7 +172,7 @@ NodeSetting cluster_generation() {
       "",
       "",
       "The internal identity of the cluster, as `taffrail serve --check` prints it on a node with "
-      "data. If it is set, the node joins no other cluster, and never creates one.",
+      "data. If it is set, the node joins only that cluster, and never creates a cluster.",
       {},
       [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
         c.generation = Uuid::parse(TRY(text_of_given(g)));
@@ -233,10 +233,13 @@ std::vector<NodeSetting> share_and_streams_settings() {
                  "Memory in which each shard tracks the unfinished records of share groups. At the "
                  "limit no new records are delivered."),
       time_ms({"share.drain_ms"}, FIELD(queues.drain_max),
-              "How long a planned change of leader waits for running jobs.", INT32_MAX, 0),
+              "How long a planned change of leader waits for share groups to finish their locked "
+              "records.",
+              INT32_MAX, 0),
       time_ms({"share.stop_ms"}, FIELD(queues.stop_max),
-              "How long a stopping node waits for running jobs, within share.drain_ms.", INT32_MAX,
-              0),
+              "How long a stopping node waits for share groups to finish their locked records. "
+              "share.drain_ms also limits this wait.",
+              INT32_MAX, 0),
       flag({"streams.protocol"}, FIELD(streams_protocol),
            "Whether groups may use the streams protocol (KIP-1071). In Kafka's configuration this "
            "is true if group.coordinator.rebalance.protocols lists streams."),
@@ -297,8 +300,7 @@ std::vector<NodeSetting> all_setting_rows() {
                                  "Later starts keep that number unless you set another.")),
       number({"node.poll_us"}, -1, 10'000, FIELD(poll_us),
              "How long a shard polls for work before it sleeps. Polling lowers latency but uses "
-             "CPU time. With -1, the node chooses 50, or 0 if it has a CPU quota or fewer than "
-             "four cores.",
+             "CPU time. -1 means 50, or 0 on a node with a CPU quota or fewer than four cores.",
              "us"),
       flag({"node.hand_over", "controlled.shutdown.enable", ConfigType::kBoolean},
            FIELD(hand_over_at_stop),
@@ -306,14 +308,14 @@ std::vector<NodeSetting> all_setting_rows() {
       flag({"node.leader_return", "auto.leader.rebalance.enable", ConfigType::kBoolean},
            FIELD(leader_return),
            "Whether the node takes back the leadership of partitions for which it is the preferred "
-           "(first) replica."),
+           "replica."),
       // librdkafka waits up to 10 s before it connects again to a broker that was down.
-      number(
-          {"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
-           ConfigType::kLong},
-          11, INT32_MAX, FIELD(leader_return_seconds),
-          "Interval between the checks of node.leader_return, and the time until the first check.",
-          "seconds"),
+      number({"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
+              ConfigType::kLong},
+             11, INT32_MAX, FIELD(leader_return_seconds),
+             "How often the node looks for leaderships to take back. The first check also waits "
+             "this long.",
+             "seconds"),
       cluster_seeds(),
       cluster_alias(),
       cluster_generation(),
@@ -348,8 +350,8 @@ std::vector<NodeSetting> all_setting_rows() {
              "Default number of replicas of a new topic. A cluster with fewer nodes uses fewer "
              "replicas."),
       flag({"topics.pack_small"}, FIELD(pack_small_topics),
-           "Whether a new topic of 2 to 8 partitions uses one shard of each data directory, so "
-           "that its partitions share their syncs."),
+           "Whether a new topic of 2 to 8 partitions is placed on one shard for each data "
+           "directory, so that its partitions share disk syncs."),
       flag({"topics.auto_create", "auto.create.topics.enable", ConfigType::kBoolean},
            FIELD(auto_create_topics),
            "Whether a topic is created automatically when a client asks for it."),
@@ -465,10 +467,10 @@ std::vector<NodeSetting> all_setting_rows() {
           1 << 20, kSizeMax, FIELD(storage.compaction_memory),
           "Memory for the key maps of compaction, divided equally among the shards. With more than "
           "one shard the default is 128 MiB."),
-      size_bytes(
-          {"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
-          "How many committed bytes a partition collects before they move from the "
-          "write-ahead log to its segment. It is 32 times higher for batches in data files."),
+      size_bytes({"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
+                 "How many committed bytes a partition collects in the write-ahead log before it "
+                 "moves them to its segment. For batches that bypass that log "
+                 "(storage.write_once), the threshold is 32 times higher."),
       flag({"storage.write_once"}, FIELD(storage.write_once),
            "Whether large batches go straight to data files, instead of through the write-ahead "
            "log."),

@@ -118,8 +118,8 @@ NodeSetting listener_mechanisms() {
   return converted<Mechanisms>(
       {"listen.<NAME>.mechanisms", "sasl.enabled.mechanisms"}, "list", all,
       FIELD_OF(listeners[name].security.mechanisms),
-      "How clients of this listener may log in. The default is both SCRAM mechanisms. TLS adds "
-      "PLAIN, and also OAUTHBEARER if oauth.keys is set.",
+      "How clients of this listener may log in. The default is both SCRAM mechanisms. With TLS the "
+      "default also includes PLAIN, and OAUTHBEARER if oauth.keys is set.",
       [=](const GivenSetting& given) -> Result<Mechanisms> {
         Mechanisms mechanisms;
         for (const std::string& text : TRY(list_of_given(given))) {
@@ -234,10 +234,11 @@ std::vector<NodeSetting> connection_settings() {
           {"listen.<NAME>.reauth_ms", "connections.max.reauth.ms"}, kExpiryMaxMs,
           FIELD_OF(listeners[name].security.reauth_max),
           "Time after which a client of this listener must log in again. 0 sets no limit."),
-      flag({"tls.self_check"}, FIELD(security.tls_self_check),
-           "Whether a new node refuses to start if a comparison with its seeds shows that clients "
-           "would refuse its certificate. Turn it off if clients do not verify certificates or "
-           "host names."),
+      flag(
+          {"tls.self_check"}, FIELD(security.tls_self_check),
+          "Whether a new node compares its certificate with those of cluster.seeds, and refuses to "
+          "start if clients would reject it. Turn it off if clients do not verify certificates or "
+          "host names."),
       flag({"http.tls"}, FIELD(security.http_tls),
            "Whether the HTTP endpoint uses TLS, with the certificate of tls.certificate."),
   };
@@ -252,8 +253,8 @@ std::vector<NodeSetting> user_settings() {
            FIELD(security.allow_without_rules),
            "Whether everyone may use a resource that no access rule matches."),
       one_text({"security.users_file", "security.users.file"}, FIELD_OF(security.users_file),
-               "A file with a line NAME=PASSWORD for each user that can log in without being "
-               "stored in the cluster."),
+               "A file with a line NAME=PASSWORD for each user. These users can log in although "
+               "the cluster does not store them."),
   };
 }
 
@@ -321,10 +322,10 @@ std::vector<NodeSetting> gateway_settings() {
       one_text({"gateway.listener"}, FIELD_OF(gateway.listener),
                "The listener through which the gateway and schema validation connect to the "
                "brokers. The default is a listener with SASL if there is any."),
-      many_texts(
-          {"gateway.hosts"}, FIELD_OF(gateway.hosts),
-          "Host names by which clients reach the gateway. You need not list IP addresses, "
-          "names without a dot or below .local or .internal, or names that the node advertises."),
+      many_texts({"gateway.hosts"}, FIELD_OF(gateway.hosts),
+                 "Host names by which clients reach the gateway. You need not list IP addresses, "
+                 "names without a dot, names that end in .local or .internal, or names that the "
+                 "node advertises."),
       converted<std::optional<bool>>(
           {"gateway.tls"}, "flag", "true or false", FIELD_OF(gateway.tls),
           "Whether the gateway speaks HTTPS, with the node's certificate. The default is true if "
@@ -336,7 +337,7 @@ std::vector<NodeSetting> gateway_settings() {
           [](std::optional<bool> tls) { return tls ? SettingValue(*tls) : std::string(); }),
       one_text({"gateway.trusted"}, FIELD_OF(gateway.trusted),
                "The file with the authorities that sign the brokers' certificates. It is needed "
-               "only if the file of the node's certificate does not hold them."),
+               "only if the node's certificate file lacks those authorities."),
       flag(
           {"gateway.console"}, [](auto& c) -> auto& { return c.gateway.console; },
           "Whether the gateway serves the console."),
@@ -347,7 +348,7 @@ std::vector<NodeSetting> gateway_settings() {
           "register schemas and write records."),
       plain({"gateway.memory_bytes"}, "bytes", "0, or at least 67108864", FIELD(gateway.memory),
             "The gateway's memory budget. With 0, a gateway in its own container takes three "
-            "quarters of the memory, and any other takes a quarter.",
+            "quarters of the memory, and any other gateway takes a quarter.",
             [](ByteCount& into, const GivenSetting& given) -> Result<> {
               into = static_cast<ByteCount>(TRY(number_of(given, 0, INT64_MAX)));
               if (into > 0 && into < 64_MiB)
@@ -360,7 +361,7 @@ std::vector<NodeSetting> gateway_settings() {
 std::vector<NodeSetting> sso_settings() {
   return {
       one_text({"gateway.sso.issuer"}, FIELD_OF(gateway.sso.issuer),
-               "The provider of OpenID Connect at which the console's users log in."),
+               "The OpenID Connect provider at which the console's users log in."),
       one_text({"gateway.sso.client_id"}, FIELD_OF(gateway.sso.client_id),
                "The console's client id at the provider."),
       one_text({"gateway.sso.client_secret_file"}, FIELD_OF(gateway.sso.client_secret_file),
@@ -372,11 +373,12 @@ std::vector<NodeSetting> sso_settings() {
       flag({"gateway.sso.use_id_token"}, FIELD(gateway.sso.use_id_token),
            "Whether the brokers get the ID token instead of the access token."),
       one_text({"gateway.sso.trusted"}, FIELD_OF(gateway.sso.trusted),
-               "As oauth.trusted, for the provider."),
+               "The file with the authorities that verify the provider's certificate."),
       one_text({"gateway.sso.proxy"}, FIELD_OF(gateway.sso.proxy),
-               "As oauth.proxy, for the provider."),
+               "The proxy for reaching the provider, as http://HOST:PORT."),
       flag({"gateway.sso.plaintext"}, FIELD(gateway.sso.plaintext),
-           "As oauth.plaintext, for the provider."),
+           "Whether the provider may use plain HTTP beyond loopback, which is unsafe (see "
+           "oauth.plaintext)."),
   };
 }
 
@@ -392,12 +394,13 @@ std::vector<NodeSetting> tier_settings() {
            "Whether requests name the bucket in their path instead of their host name."),
       one_text({"tier.credentials"}, FIELD_OF(tier.credentials),
                "The source of the keys for the bucket. No other source is tried. Temporary keys "
-               "are renewed at half their life.",
+               "are renewed halfway through their lifetime.",
                {"file", "web-identity", "container", "instance"}),
       one_text({"tier.credentials_file"}, FIELD_OF(tier.credentials_file),
                "A file that sets aws_access_key_id, aws_secret_access_key and optionally "
-               "aws_session_token; a change takes effect within a minute. For web-identity, and "
-               "optionally for container, the file holds the token."),
+               "aws_session_token; a change takes effect within a minute. If tier.credentials is "
+               "web-identity or container, the file holds the token instead; for container it is "
+               "optional."),
       one_text({"tier.credentials_url"}, FIELD_OF(tier.credentials_url),
                "The address of the token service (web-identity), of the container's credentials "
                "(container), or of the metadata service (instance)."),
@@ -407,8 +410,8 @@ std::vector<NodeSetting> tier_settings() {
                "A PEM file with the certificate authorities for tier.endpoint and "
                "tier.credentials_url. By default the system's authorities are used."),
       one_text({"tier.encryption"}, FIELD_OF(tier.encryption),
-               "The server-side encryption that each upload asks for. With bucket it asks for "
-               "none, so the bucket's default applies.",
+               "The server-side encryption that each upload asks for. The value bucket leaves the "
+               "choice to the bucket's default.",
                {"bucket", "AES256", "aws:kms", "aws:kms:dsse"}),
       one_text({"tier.encryption_key"}, FIELD_OF(tier.encryption_key),
                "The id, alias or ARN of the KMS key that each upload names. By default the "

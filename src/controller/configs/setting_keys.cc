@@ -38,8 +38,8 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kDeadLetterPrefixConfig, kString, "dlq.", "", true,
      "The prefix that the name of a group's dead-letter topic must have. It may be empty."},
     {"follower.fetch.last.tiered.offset.enable", kBoolean, "false", "", true,
-     "Whether a tiered partition drops its uploaded records from the disks when a move begins, so "
-     "that the new replica copies only the rest."},
+     "Whether a tiered partition drops the local copies of uploaded records when a reassignment "
+     "begins, so that the new replica copies only the rest."},
     {"follower.replication.throttled.rate", kLong, "9223372036854775807", "", true,
      "Maximum bytes per second that this broker receives for throttled replicas and for the "
      "balancer's moves. If it is not set, the balancer's moves get 100 MB a second.",
@@ -165,12 +165,14 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kBackupIntervalConfig, kLong, "300000", "", true,
      "Interval between two backups in the bucket.", 10, 31'536'000'000},
     {kBackupRetentionConfig, kLong, "86400000", "", true,
-     "How long a backup is kept; at least four intervals.", 40},
+     "How long a backup is kept. It must be at least four times taffrail.backup.interval.ms, which "
+     "can be as low as 10.",
+     40},
     {"taffrail.balance", kBoolean, "true", "", true,
      "Whether the cluster spreads replicas and leaders over its brokers by itself."},
     {"taffrail.balance.disk.percent", kInt, "80", "", true,
-     "The balancer fills no disk beyond this percentage. It moves replicas off a disk that is more "
-     "than five points above it.",
+     "The balancer fills no disk beyond this percentage. It moves replicas off a disk that exceeds "
+     "the limit by more than five points.",
      1, 90},
     {kTelemetryConfig, kBoolean, "false", "", true,
      "Whether clients are offered the telemetry requests, which give them an instance id."},
@@ -181,14 +183,16 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kMirrorIntervalConfig, kInt, "5000", "", true,
      "Interval at which mirrors copy everything except records.", 10, 3'600'000},
     {kRelayIntervalConfig, kInt, "250", "", true,
-     "How long the records of topics with taffrail.relay are gathered into one object.", 10, 1000},
+     "How long a broker collects records of topics with taffrail.relay before uploading them as "
+     "one object.",
+     10, 1000},
     {"taffrail.retention.paused", kBoolean, "false", "", true,
      "If true, retention and compaction delete no records, and group offsets and transactional ids "
      "do not expire. The cluster sets it after an offline restore, and after a recovery that may "
      "have lost metadata."},
     {"taffrail.retire", kString, "none", "", true,
      "What to move off this broker: leaders (set by `cluster drain`) or replicas (set by `cluster "
-     "decommission`). With replicas, the broker is unregistered once it is empty.",
+     "decommission`). With the value replicas, the broker is unregistered once it is empty.",
      INT64_MIN, kLongMax, "none,leaders,replicas"},
     {kSchemasBytesConfig, kLong, "268435456", "", true,
      "Maximum size of all stored schemas, which every gateway holds in memory.", 0, kLongMax},
@@ -197,12 +201,14 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kUserSchemasBytesConfig, kLong, "134217728", "", true,
      "Maximum size of the stored schemas that one user has registered.", 0, kLongMax},
     {kStrictConfig, kBoolean, "true", "", true,
-     "If false, brokers only warn of clients that version 0.4 served and later versions refuse."},
+     "Whether brokers refuse clients that fail the checks added after Taffrail 0.4. If false, "
+     "brokers only warn."},
     {kTopicLimitsConfig, kString, "", "", true,
-     "The partitions, replicas and configs that topics may have, as a list of NAME=ALLOWED. Append "
-     "a dot and a prefix to bound only the topics with that prefix."},
+     "Limits on the partitions, replicas and configs of topics, such as "
+     "partitions=..24,retention.ms=1h..30d. The config taffrail.topic.limits.PREFIX limits only "
+     "topics whose names begin with PREFIX."},
     {"taffrail.trash.retention.ms", kLong, "86400000", "", true,
-     "How long the logs of deleted topics and of moved replicas stay in the trash at most.", 0,
+     "Maximum time that the logs of deleted topics and moved replicas stay in the trash.", 0,
      kLongMax},
     {"transaction.partition.verification.enable", kBoolean, "true", "", false,
      "Whether the broker verifies that a transactional batch belongs to an open transaction."},
@@ -229,8 +235,8 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
     {"share.assignment.interval.ms", kInt, "1000", "group.share.assignment.interval.ms", true,
      "Minimum time between two assignments of this group.", 0, 15'000},
     {"share.auto.offset.reset", kString, "latest", "", true,
-     "Where the group starts in a topic that is new to it: latest, earliest, or by_duration: and "
-     "an ISO 8601 duration, such as by_duration:PT1H."},
+     "Where the group starts in a topic that is new to it: latest, earliest, or an ISO 8601 "
+     "duration before now, such as by_duration:PT1H."},
     {"share.delivery.count.limit", kInt, "5", "group.share.delivery.count.limit", true,
      "How many deliveries of a record may fail before the group gives the record up.", 2, 10},
     {"share.heartbeat.interval.ms", kInt, "5000", "group.share.heartbeat.interval.ms", true,
@@ -261,8 +267,8 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
     {"streams.session.timeout.ms", kInt, "45000", "group.streams.session.timeout.ms", true,
      "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
     {"taffrail.share.acquire.mode", kString, "client", "", true,
-     "With record_limit, no fetch locks more records than it asks for. With client, a fetch may "
-     "choose to lock whole batches.",
+     "With record_limit, a fetch never locks more records than it asks for. With client, the "
+     "consumer may choose to lock whole batches.",
      INT64_MIN, kLongMax, "client,record_limit"},
     {"taffrail.share.backoff.max.ms", kInt, "900000", "", true,
      "The longest wait before a failed record is delivered again.", 0},
@@ -270,31 +276,36 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "The wait before a failed record is delivered again. It doubles with each further failure.",
      0},
     {kCopiedTopicsConfig, kString, "", "", true,
-     "The topics whose records may be copied into dead letters, separated by commas. Dead letters "
-     "of other topics wait. Without this list, turning copies on needs Read on every topic."},
+     "The topics whose records may be copied into dead letters, separated by commas. While copying "
+     "is on, dead letters from other topics are held back. Without this list, whoever turns "
+     "copying on needs Read on every topic."},
     {"taffrail.share.delay.ms", kLong, "0", "", true,
-     "How long after the timestamp of its batch a record is first delivered.", 0, 31'536'000'000},
+     "Delay before a record's first delivery, counted from the timestamp of its batch.", 0,
+     31'536'000'000},
     {"taffrail.share.delivery.count.limit", kInt, "5", "", true,
-     "Replaces share.delivery.count.limit. The brokers' bounds apply only if you have set them.", 1,
-     100},
+     "Use instead of share.delivery.count.limit for a wider range. Only bounds that you set "
+     "explicitly (see below) narrow it.",
+     1, 100},
     {kShareFilterConfig, kString, "", "", true,
-     "key=EXPRESSION or header.NAME=EXPRESSION, with a regular expression of RE2. Records that do "
-     "not match are skipped. A filter is not access control, because the batches sent to a worker "
+     "The group skips records that do not match this filter: key=REGEX or header.NAME=REGEX, in "
+     "RE2 syntax. A filter is not access control, because the batches sent to a worker "
      "may still contain skipped records."},
     {"taffrail.share.free.closes", kInt, "0", "", true,
-     "How often a record may come back from a worker that stops in an orderly way, before that "
-     "counts as a failed delivery.",
+     "How many times a record may be returned by a member's clean shutdown without counting as a "
+     "failed delivery.",
      0, 100},
     {"taffrail.share.max.waiting", kInt, "10000", "", true,
-     "Maximum number of waiting retries and blocked keys in one partition. With order per key, "
-     "scheduled records count too. Consecutive records with the same due time and attempts count "
-     "as one. At the limit no new records are delivered.",
+     "Maximum number of pending retries and blocked keys in one partition. At the limit no new "
+     "records are delivered. With taffrail.share.order=key, records scheduled for later count too. "
+     "Consecutive records with the same due time and delivery count are counted once.",
      1, 100'000},
     {"taffrail.share.order", kString, "none", "", true,
-     "With key, a record is delivered only when all earlier records of its key are finished.",
+     "With the value key, a record is delivered only when all earlier records with the same key "
+     "are finished.",
      INT64_MIN, kLongMax, "none,key"},
     {"taffrail.share.record.lock.duration.ms", kInt, "30000", "", true,
-     "Replaces share.record.lock.duration.ms. The brokers' bounds apply only if you have set them.",
+     "Use instead of share.record.lock.duration.ms for a wider range. Only bounds that you set "
+     "explicitly (see below) narrow it.",
      1000, 43'200'000},
 });
 static_assert(std::ranges::is_sorted(kGroupKeys, {}, &TopicConfigKey::name));

@@ -427,6 +427,7 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
     if (member != d.self) questions.emplace_back(member.node, std::nullopt);
   Result<std::pair<EntryId, Slice>> older =
       fail(Errc::kUnavailable, "no reachable replica is the leader");
+  uint64_t older_count = 0;
   for (size_t i = 0; i < questions.size(); ++i) {
     const auto [node, least] = questions[i];
     if (!d.peers.connected(node)) continue;
@@ -438,7 +439,9 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
     // The table of a replica that lags may be too old, and the next one may have a better one.
     // But after an unclean election, no other log may ever begin as late as this one.
     if (answer && answer->last.index < log.prefix().index) {
-      if (!older) older = std::pair{answer->last, std::move(answer->state)};
+      // The caller may refuse one of these every time, so each gets its chance.
+      if (d.runtime.random().below(++older_count) == 0)
+        older = std::pair{answer->last, std::move(answer->state)};
       continue;
     }
     // A replica that an unclean election left out must not hide the others.

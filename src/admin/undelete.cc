@@ -495,7 +495,9 @@ Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {
                          true};
   if (options_.replicas > 0) topic.replication_factor = options_.replicas;
   // The policy of a stray is unknown, and the cluster's default may compact it.
-  if (!found_.topic) topic.configs["cleanup.policy"] = "delete";
+  // A tiered topic was never compacted.
+  if (!found_.topic || is_config_true(old.configs, "remote.storage.enable"))
+    topic.configs["cleanup.policy"] = "delete";
   // Old records would otherwise expire as they arrive.
   topic.configs["retention.ms"] = topic.configs["retention.bytes"] = "-1";
   TRY(try_creation(task, topic));

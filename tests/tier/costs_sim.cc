@@ -146,10 +146,31 @@ TEST_F(Bundles, TheirRecordsStayInBackupsWhenUploadsAreStopped) {
     }
     ASSERT_TRUE(b.alter("t", "remote.log.copy.disable", "true"));
     b.let_pass(5_s);
-    EXPECT_TRUE(b.back_up().is_whole);
+    EXPECT_EQ(b.back_up().trouble, "");
     b.write("t", {"private"});
-    EXPECT_FALSE(b.back_up().is_whole);
+    EXPECT_THAT(b.back_up().trouble, testing::HasSubstr("t-0: remote.log.copy.disable"));
     EXPECT_THAT(holders_of("private"), IsEmpty());
+  });
+}
+
+TEST_F(Bundles, TheirRecordsStayInBackupsWhenALaterLeaderStopsItsUploads) {
+  on([&](const Bench& b) {
+    b.create("t", {{"remote.storage.enable", "true"}});
+    for (const char* value : {"0", "1"}) {
+      b.write("t", {value});
+      b.back_up();
+    }
+  });
+  ASSERT_EQ(bundles().size(), 1U);
+  world.kill(cluster.broker(0));
+  world.restart(cluster.broker(0));
+  ASSERT_TRUE(cluster.await_serving(60_s));
+  on([&](const Bench& b) {
+    ASSERT_TRUE(b.alter("t", "remote.log.copy.disable", "true"));
+    b.configure("taffrail.backup.retention.ms", "1200000");
+    b.let_pass(4000_s);
+    b.restore({.topics = "t", .prefix = "old."});
+    EXPECT_THAT(b.read("old.t"), ElementsAre("0", "1"));
   });
 }
 

@@ -86,7 +86,8 @@ Result<> Programs::use_raised_quota(Client& c) {
   fetch.topics.emplace_back().topic_id = key.topic;
   fetch.topics[0].partitions.push_back({.fetch_offset = history_.log(key).owed_from()});
   const int32_t throttle_ms = TRY(ask_as_limited(c, *leader, fetch)).throttle_time_ms;
-  if (throttle_ms > 1000 && sites_.world.incarnation(east.broker(*leader)) == life)
+  if (throttle_ms > 1000 && knows_quota(east, *leader, kRaised) &&
+      sites_.world.incarnation(east.broker(*leader)) == life)
     history_.blame(history_.at(violated("quota", "{} throttles a client whose quota was raised",
                                         sites_.world.name(east.broker(*leader))),
                                key));

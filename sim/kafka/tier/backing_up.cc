@@ -94,7 +94,8 @@ Result<Backup*> BackingUp::back_up(bool keeps) {
         made.trouble.starts_with(
             fmt::format("{}-{}: it was reset", history_.topics[key.topic].name, key.partition)))
       TRY(trim_to(key, history_.log(key).dropped));
-  TRY(require(backup.manifest && made.is_whole, "the backup is partial: " + made.trouble));
+  TRY(require(backup.manifest && made.is_whole && made.trouble.empty(),
+              "the backup lacks records: " + made.trouble));
   for (const auto& [key, end] : ends) {
     const Topic& topic = history_.topics[key.topic];
     if (topic.uploaded_since >= asked || topic.is_doomed) continue;

@@ -142,7 +142,8 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
   if (backup.has_expired) return;
   ++history_.reached[backup.manifest->backup.is_whole ? "whole backups" : "partial backups"];
   // Such a topic has left the backups. It must not keep the last whole one from being replaced.
-  if (backup.manifest->backup.trouble.contains(": remote.log.copy.disable"))
+  if (!backup.manifest->backup.is_whole &&
+      backup.manifest->backup.trouble.contains(": remote.log.copy.disable"))
     history_.blame(
         violated(kWholeBackup, "the backup {} is partial for a topic that uploads nothing", id));
   if (std::ranges::any_of(backup.manifest->partitions, [&](const TierPartition& entry) {

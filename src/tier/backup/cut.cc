@@ -29,6 +29,7 @@ const NoteKind kNoteBackup("tier.backup");
 /// The longest hold of each attempt. Distant brokers would never finish within the first.
 constexpr std::array<int32_t, 4> kHoldsMs{250, 250, 500, 1000};
 constexpr int32_t kStepMs = 3000;
+constexpr std::string_view kFrozen = "remote.log.copy.disable has stopped its uploads";
 
 /// The topics that take part in a cut, with their numbers of partitions.
 std::map<TopicId, size_t> members_of(const ClusterImage& image) {
@@ -156,7 +157,7 @@ class Cut {
       if (purged.contains({folder_of(steward_.archive.name, key), entry.line}) ||
           (entry.is_borrowing && purged.contains({entry.source_folder, entry.line})))
         omit(entry, "its line was purged during the cut");
-    if (!flaw_.empty()) TRY(repeat_previous(task));
+    if (!flaw_.empty() || !frozen_.empty()) TRY(repeat_previous(task));
     lacks_objects(steward_.find_damage(task));
     for (const auto& [key, why] : flaws_)
       if (const auto entry = entries_.find(key); entry == entries_.end())
@@ -179,7 +180,7 @@ class Cut {
     manifest_.is_whole_elsewhere =
         !flaw_.empty() && is_whole_elsewhere_ &&
         feature_level(steward_.image(), kFormatVersion) >= kDeliveryFormatLevel;
-    manifest_.backup.trouble = flaw_.substr(0, 1000);
+    manifest_.backup.trouble = (flaw_.empty() ? frozen_ : flaw_).substr(0, 1000);
     return std::move(manifest_);
   }
 
@@ -290,7 +291,8 @@ class Cut {
                (has_objects || now.uploaded_bytes == 0)) {
       // Its owner has taken it out of the backups, so the rest stays whole, and older ones expire.
       accept(entry, now, has_objects && fits ? std::max(now.newest.end, entry.start) : entry.start);
-      entry.trouble = "remote.log.copy.disable has stopped its uploads";
+      entry.trouble = kFrozen;
+      if (frozen_.empty()) frozen_ = fmt::format("{}: {}", steward_.place_of(entry.key), kFrozen);
       return true;
     } else if (reaches ||
                (now.start > std::max(entry.start, now.newest.end) && now.start >= entry.end)) {
@@ -321,6 +323,19 @@ class Cut {
     return true;
   }
 
+  // A later leader knows nothing of a bundle, and uploads its records no more once that is
+  // disabled.
+  void keep_bundled(const TierPartition& old) {
+    const auto found = entries_.find(old.key);
+    if (found == entries_.end() || found->second.trouble != kFrozen) return;
+    TierPartition& entry = found->second;
+    if (entry.is_repeated || !old.is_bundled() || old.line != entry.line ||
+        old.newest != entry.newest || old.end <= entry.end || entry.end < entry.newest.end)
+      return;
+    entry.part = old.part;
+    entry.end = old.end;
+  }
+
   Result<> repeat_previous(Task& task) {
     const auto is_repeated = [&](const auto& one) {
       const auto found = entries_.find(one.key);
@@ -337,6 +352,7 @@ class Cut {
                                         usable.back().id, steward_.soon()));
     leave_out_purged(*previous, purged);
     for (TierPartition old : previous->partitions) {
+      keep_bundled(old);
       if (!is_repeated(old)) continue;
       old.is_repeated = true;
       old.trouble = entries_[old.key].trouble;
@@ -352,7 +368,8 @@ class Cut {
   Manifest manifest_;
   std::set<TopicId> unrestored_;  ///< These were being restored when the cut began.
   Reports entries_;
-  std::string flaw_;  ///< The first reason why the backup is partial.
+  std::string flaw_;    ///< The first reason why the backup is partial.
+  std::string frozen_;  ///< Names the first partition whose uploads are disabled.
   std::map<PartitionKey, std::string> flaws_;
   std::map<std::string, PartitionKey> places_;  ///< The members, once a finding has named one.
   bool is_whole_elsewhere_ = true;

@@ -253,6 +253,8 @@ bool UploadJob::is_behind() const {
 std::string UploadJob::trouble(const Partition& partition) const {
   const ReadView view = partition.view();
   if (!belongs_in_bucket()) return {};
+  if (!may_upload(partition) && is_copy_stopped(partition) && is_provisional(partition))
+    return "its leader has not yet confirmed that the bucket keeps its objects";
   if (!may_upload(partition))
     return partition.config().is_copy_disabled ? "remote.log.copy.disable has stopped its uploads"
                                                : "it is being restored";

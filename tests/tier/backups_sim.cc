@@ -309,13 +309,14 @@ std::string damage_second_object(BackedUp& site) {
 TEST(Backups, DoNotExpireAfterDamageUntilAWholeOneFollows) {
   BackedUp site(1);
   damage_second_object(site);
-  site.alter("remote.log.copy.disable", "true");
+  site.store.refuses_puts = site.create("other").text();
+  site.write("other");
   site.write("t", 20);
   site.world.run_for(60_s);
   EXPECT_FALSE(site.findings().contains("object damaged"));
   EXPECT_TRUE(site.lists(site.first.backup.id));
-  site.alter("remote.log.copy.disable", "false");
-  site.world.run_for(20_s);
+  site.store.refuses_puts.reset();
+  site.world.run_for(60_s);
   EXPECT_FALSE(site.lists(site.first.backup.id));
 }
 

@@ -65,22 +65,23 @@ TEST_F(WaysBack, ATailIsNotUsedAgainOnceItsTransactionHasEnded) {
   });
 }
 
-TEST_F(WaysBack, ATopicIsWholeAlthoughAnotherHasStoppedItsUploads) {
-  on([](const Bench& b) {
+TEST_F(WaysBack, ATopicIsWholeAlthoughTheUploadsOfAnotherFail) {
+  on([&](const Bench& b) {
+    b.configure("taffrail.backup.interval.ms", "5000");
     b.create("good");
-    b.create("frozen", {{"remote.storage.enable", "true"}});
-    for (const char* topic : {"good", "frozen"}) b.write(topic, {"1"});
+    b.write("good", {"1"});
+    const TopicId refused = b.create("refused");
+    b.back_up();
+    store.refuses_puts = refused.text();
     const std::string whole = b.back_up().id;
-    ASSERT_TRUE(client::Admin(b.at).alter_topic(b.task, "frozen",
-                                                {{"remote.log.copy.disable", "true"}}, b.in()));
-    for (const char* topic : {"good", "frozen"}) b.write(topic, {"2"});
+    for (const char* topic : {"refused", "good"}) b.write(topic, {"2"});
     EXPECT_FALSE(b.back_up().is_whole);
     for (const std::string source : {"", "prod"}) {
       const Values remarks =
           b.restore({.source = source, .topics = "good", .prefix = source + "x"});
       EXPECT_THAT(remarks, testing::Not(Contains(HasSubstr("partial"))));
       EXPECT_THAT(b.read(source + "xgood"), ElementsAre("1", "2"));
-      for (const char* topics : {"", "frozen", "good|frozen"}) {
+      for (const char* topics : {"", "refused", "good|refused"}) {
         RestoreRecord what{.source = source, .topics = topics};
         EXPECT_EQ(admin::choose_backup(b.task, b.at, what, {}, b.in()).value().id, whole);
       }

@@ -15,9 +15,9 @@ bool has_records_beyond_quota(const auto& response) {
          response.responses[0].partitions.at(0).records.size_bytes() > 0;
 }
 
-constexpr double kRaised = 1e9;
+constexpr int32_t kRaised = 1'000'000'000;
 
-bool knows_quota(SimCluster& cluster, uint32_t broker, double rate) {
+bool knows_quota(SimCluster& cluster, uint32_t broker, int32_t rate) {
   const auto knows = [&](BrokerShard* shard) {
     if (shard == nullptr) return false;
     const auto& quotas = shard->controller().image().settings().quotas;

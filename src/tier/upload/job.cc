@@ -105,6 +105,8 @@ bool UploadJob::is_provisional(const Partition& partition) const {
       furthest_ ? !is_renewed_ && is_passed(partition) : !is_renewed_ || !is_checked_;
   if (may_be_passed && damage_.empty() && runtime_.now() < late_until()) return true;
   const UploadFacts facts = facts_of(partition);
+  // Even a table that no longer grows may stem from an archive that the cluster has left.
+  if (is_copy_stopped(partition) && facts.has_objects && !facts.is_checked) return true;
   return facts.may_upload && (!facts.is_checked || facts.needs_renewal() ||
                               (facts.is_damaged() && !facts.has_cold_records));
 }

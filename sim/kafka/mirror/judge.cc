@@ -291,6 +291,11 @@ void MirrorJudge::check_stop(const PartitionKey& key) {
     return source.has_lost_marker() || (source.number > 0 && source.fork < log.end) ||
            std::ranges::any_of(log.items, differs);
   });
+  // An unclean election may give up copied records and keep their offsets, in any kind of topic.
+  const bool holds_given_up = std::ranges::any_of(log.items, [&](const auto& own) {
+    const Item* there = sources.back().find(own.first);
+    return there != nullptr && there->is_lost;
+  });
   const auto starts_later = [&](const Branch& source) { return source.start > log.end; };
   // A source that was promoted with an accepted gap may have values that this log has deleted.
   const bool has_revived = topic.was_compacted && history_.topics[source_of(key).topic].took_gap;
@@ -301,6 +306,7 @@ void MirrorJudge::check_stop(const PartitionKey& key) {
        history_.topics[source_of(key).topic].was_gone) ||
       (stop == kTopicDeleted && history_.topics[source_of(key).topic].has_shrunk) ||
       (stop == kMissedTombstones && topic.was_compacted && (tombstones_expire || holds_lost)) ||
+      (stop == kMissedTombstones && holds_given_up) ||
       (stop == kMissedRecords && sources.size() > 1 && log.start == log.end) ||
       (stop == kMissedRecords &&
        (period_of(key).has_own_retention || (topic.keeps_jobs && topic.was_compacted)) &&

@@ -66,7 +66,12 @@ Verdict check_acknowledged(const Exchange& call, const Ledger& log, const BatchV
   const Window window = call.window(log);
   if (!window.steady || !sent.has_producer() || stored->index > window.first) return std::nullopt;
   const LedgerProducer producer = log.producers_at(window.first)[sent.producer_id()];
-  if (stored->index <= producer.forgotten || std::ranges::count(producer.recent, stored) > 0)
+  // An expiry ends neither. A leader that has appended a later batch still knows the earlier ones.
+  const auto ends_it = [&](const LedgerBatch& later) {
+    return later.producer == stored->producer && later.index > stored->index &&
+           later.index <= window.first && (later.marker || later.epoch > stored->epoch);
+  };
+  if (stored->index <= producer.forgotten || std::ranges::none_of(log.batches, ends_it))
     return std::nullopt;
   return wrong(Rule::kNotRefused, "had ended the epoch or the transaction of that batch");
 }

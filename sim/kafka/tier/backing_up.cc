@@ -120,8 +120,10 @@ Backup* BackingUp::draw_backup(Site site, bool may_be_lent) {
   const auto is_whole = [](const Backup* backup) { return backup->manifest->backup.is_whole; };
   // A partial backup does not owe the cold records that a lost history has deleted.
   if (sites_.store().has_late_removal()) std::erase_if(fit, std::not_fn(is_whole));
-  if (!std::ranges::all_of(fit, is_whole) && c_.draws.hits(1, 2, "a partial one"))
-    std::erase_if(fit, is_whole);
+  // A whole backup may still lack the newest records of a topic that uploads nothing.
+  const auto has_all = [](const Backup* one) { return one->manifest->backup.trouble.empty(); };
+  if (!std::ranges::all_of(fit, has_all) && c_.draws.hits(1, 2, "a partial one"))
+    std::erase_if(fit, has_all);
   return fit.empty() ? nullptr : fit[c_.draws.draw(fit.size(), "which backup")];
 }
 

@@ -141,6 +141,12 @@ void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
   backup.has_expired |= given_up_.contains(backup.manifest->backup.archive);
   if (backup.has_expired) return;
   ++history_.reached[backup.manifest->backup.is_whole ? "whole backups" : "partial backups"];
+  // A restore of some topics would take it for a whole one, whichever they are.
+  if (!backup.manifest->backup.is_whole && backup.manifest->is_whole_elsewhere &&
+      std::ranges::all_of(backup.manifest->partitions, [&](const TierPartition& entry) {
+        return backup.manifest->is_whole_in(entry);
+      }))
+    history_.blame(violated(kWholeBackup, "the backup {} is partial in no partition", id));
   // Such a topic has left the backups. It must not keep the last whole one from being replaced.
   if (!backup.manifest->backup.is_whole &&
       backup.manifest->backup.trouble.contains(": remote.log.copy.disable"))

@@ -6,6 +6,7 @@
 #include "admin/mirror/mirrors.h"
 #include "admin/mirror/report.h"
 #include "client/admin/admin.h"
+#include "client/admin/cluster_admin.h"
 #include "client/producer/transactional_producer.h"
 #include "mirror/support/sites.h"
 
@@ -190,6 +191,21 @@ TEST(Rejoin, DoesNotSealThePresentPrimary) {
       ASSERT_EQ(outcome_of(topics), "ok");
       EXPECT_TRUE(topics->topics.at(0).follows);
     }
+  });
+}
+
+TEST(Rejoin, WarnsOfRecordsThatARescueFromTheForkWouldLeaveOut) {
+  with_mirror(1, [](Switch& s) {
+    ASSERT_EQ(s.promote({.which = {"east"}, .is_forced = true}), "ok");
+    EXPECT_EQ(s.write(s.east), 1);
+    const auto rejoin = [&] {
+      const Rejoin done = rejoin_mirror(s.task, s.east, {"west", "west", ".*"}, s.in()).value();
+      EXPECT_EQ(done.topics.at(0).rescue_from, MirrorFrom::kFork);
+      return done.warnings;
+    };
+    EXPECT_THAT(rejoin(), testing::IsEmpty());
+    ASSERT_TRUE(client::ClusterAdmin(s.west).trim(s.task, {"t", 0}, Offset(1), s.in()));
+    EXPECT_THAT(rejoin(), testing::ElementsAre(HasSubstr("records before offset 1")));
   });
 }
 

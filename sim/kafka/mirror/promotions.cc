@@ -277,12 +277,14 @@ Result<> Mirroring::rejoin() {
 }
 
 Result<> Mirroring::rescue(const admin::RejoinedTopic& topic) {
-  // The manual asks for `--from start` after a loss at the source that has not stopped the copy.
+  // The manual asks for `--from start` after old disks at the source that have not stopped the
+  // copy.
   MirrorFrom from = topic.rescue_from;
   const Topic* copy = history_.find(at_, topic.name);
   for (int32_t p = 0; copy != nullptr && !copy->was_outside && p < copy->partitions; ++p)
-    if (history_.log({history_.find(standby(), topic.name)->id, p}).number >
-        history_.log({copy->id, p}).source_branch)
+    if (sites_.was_rewound[standby()] &&
+        history_.log({history_.find(standby(), topic.name)->id, p}).number >
+            history_.log({copy->id, p}).source_branch)
       from = MirrorFrom::kStart;
   const MirrorSpec wanted{.name = "rescue-" + topic.name,
                           .source = name_of(standby()),

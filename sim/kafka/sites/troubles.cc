@@ -85,7 +85,7 @@ void TwoSites::copy_disks(Site site, Duration delay) {
 
 void TwoSites::put_disks_back() {
   const Site site = copied.value();
-  was_rewound_[site] = true;
+  was_rewound[site] = true;
   restart(site);
   auto image = copies_.begin();
   for (uint32_t i = 0; i < sizes_[site]; ++i)

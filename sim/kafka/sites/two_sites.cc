@@ -249,7 +249,7 @@ void TwoSites::judge_site(Site site) {
     blame(site, found);
   repairers_[site]->leave();
   // Brokers cannot always tell that their disks were put back.
-  if (!was_rewound_[site]) blame(site, losses(site).check_settled(/*can_pause=*/true));
+  if (!was_rewound[site]) blame(site, losses(site).check_settled(/*can_pause=*/true));
 }
 
 void TwoSites::sum_up(const RunOptions& options, RunReport& report) {

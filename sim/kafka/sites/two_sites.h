@@ -99,6 +99,7 @@ class TwoSites {
   std::unique_ptr<MirrorJudge> mirrors;  ///< Null in a run without mirrors.
   std::unique_ptr<BucketJudge> bucket;   ///< Null in a run without a store.
   std::optional<Site> copied;            ///< The site whose disks can be put back.
+  std::array<bool, 2> was_rewound{};
   std::optional<Site> gone;
   std::optional<Site> stays_paused;   ///< An operator wants its retention to stay paused.
   std::optional<Site> has_other_url;  ///< From its next start on.
@@ -131,7 +132,6 @@ class TwoSites {
   std::optional<Nemesis> nemesis_;
   std::vector<DiskImage> copies_;
   WhiteBox::Commits copied_commits_;
-  std::array<bool, 2> was_rewound_{};
   std::map<std::string, ObjectStore::Object> aside_;
   uint32_t spawned_ = 0;
   uint32_t running_ = 0;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "admin/epoch_end.h"
 #include "admin/inquiry.h"
 #include "admin/mirror/site.h"
 #include "base/text/strings.h"
@@ -100,12 +101,15 @@ class Rejoiner {
     sealed = TRY(here_.await_seals(task, sealed));
     MirroredTopics turning;
     for (const MirroredTopic& ours : sealed) {
-      const RejoinedTopic verdict =
-          compare_with_copy(ours, copies_[ours.name], spec_.has_own_retention);
-      if (verdict.why_not.empty())
-        turning.push_back(following_from_forks(ours, copies_[ours.name]));
-      else
-        report(verdict);
+      const MirroredTopic& copy = copies_[ours.name];
+      RejoinedTopic verdict = compare_with_copy(ours, copy, spec_.has_own_retention);
+      if (verdict.why_not.empty()) {
+        turning.push_back(following_from_forks(ours, copy));
+        continue;
+      }
+      if (verdict.rescue_from == MirrorFrom::kFork)
+        TRY(look_below_forks(task, ours, copy, verdict));
+      report(verdict);
     }
     MirrorChange addition{.kind = MirrorChange::Kind::kAdd, .mirror = {spec_, check_.identity}};
     if (!sealed.empty()) addition.topics.push_back({.id = sealed.front().id});
@@ -227,6 +231,34 @@ class Rejoiner {
       topics.push_back(std::move(ours));
     }
     return topics;
+  }
+
+  /// A rescue from the forks would leave out what only this cluster has below them.
+  Result<> look_below_forks(Task& task, const MirroredTopic& ours, const MirroredTopic& copy,
+                            RejoinedTopic& verdict) {
+    std::string older;
+    for (size_t i = 0; i < std::min(ours.reports.size(), copy.reports.size()); ++i) {
+      const MirrorPartition& p = ours.reports[i];
+      const MirrorState& theirs = copy.reports[i].state;
+      if (p.start >= theirs.fork) continue;
+      if (p.start < copy.reports[i].start && older.empty())
+        older = fmt::format(
+            "Partition {} of {} has records before offset {}, which the other cluster has "
+            "deleted. To save them too, use --from start instead of --from fork.",
+            i, ours.name, copy.reports[i].start.value);
+      const int32_t epoch =
+          theirs.fork > theirs.epoch_start ? theirs.source_epoch : theirs.previous_epoch;
+      if (epoch >= 0 && TRY(end_of_epoch(task, here_.cluster(), {ours.name, p.key.partition}, epoch,
+                                         here_.deadline())) >= theirs.fork)
+        continue;
+      verdict.why_not +=
+          fmt::format("; partition {} may have other records than its copy before offset {}", i,
+                      theirs.fork.value);
+      verdict.rescue_from = MirrorFrom::kStart;
+      return {};
+    }
+    if (!older.empty()) result_.warnings.push_back(std::move(older));
+    return {};
   }
 
   Result<> await_verdicts(Task& task, const MirroredTopics& following) {

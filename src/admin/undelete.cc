@@ -496,8 +496,9 @@ Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {
   if (options_.replicas > 0) topic.replication_factor = options_.replicas;
   // The policy of a stray is unknown, and the cluster's default may compact it.
   // A tiered topic was never compacted.
-  if (!found_.topic || is_config_true(old.configs, "remote.storage.enable"))
-    topic.configs["cleanup.policy"] = "delete";
+  if ((!found_.topic || is_config_true(old.configs, "remote.storage.enable")) &&
+      topic.configs.emplace("cleanup.policy", "delete").second)
+    options_.on_remark("the new topic gets cleanup.policy=delete, so that it is not compacted");
   // Old records would otherwise expire as they arrive.
   topic.configs["retention.ms"] = topic.configs["retention.bytes"] = "-1";
   TRY(try_creation(task, topic));

@@ -1,7 +1,9 @@
 // Goal: one client, one topic or one lost object neither delays nor spoils the way back of the
 // others, and that way takes seconds with a distant store. Method: a simulated cluster is given
 // each such situation, and time is the simulator's.
+#include "admin/mirror/mirrors.h"
 #include "admin/retention_preview.h"
+#include "base/conditional_append.h"
 #include "client/admin/group_admin.h"
 #include "client/consumer/group_offsets.h"
 #include "client/producer/transactional_producer.h"
@@ -246,6 +248,28 @@ TEST_F(WaysBack, ACopyIsDeniedToThoseWhoAreDeniedItsOriginal) {
     });
     EXPECT_TRUE(where->newest_controller()->image().rules().contains(denial));
   }
+}
+
+TEST_F(WaysBack, TheRegistryOfASecondSiteIsRestoredWritable) {
+  const std::string checks_offsets(kCheckOffsetsConfig);
+  on([&](const Bench& b) {
+    b.create("_schemas", {{"cleanup.policy", "compact"}, {checks_offsets, "true"}});
+  });
+  add_second(tiny_objects(1)).mirror_sources = [this](uint32_t, const std::string&) {
+    return Result<client::ClusterOptions>(cluster.bootstrap());
+  };
+  on(*second, [&](const Bench& b) {
+    const auto is_writable = [&](const std::string& topic) {
+      const ConfigMap& configs = second->newest_controller()->image().find_topic(topic)->configs;
+      return is_config_true(configs, checks_offsets);
+    };
+    ASSERT_TRUE(admin::add_mirror(b.task, b.at, {"east", "east", ".*"}, b.in()));
+    b.let_pass(12_s);
+    ASSERT_FALSE(is_writable("_schemas"));
+    b.back_up();
+    b.restore({.topics = "_schemas", .prefix = "a."});
+    EXPECT_TRUE(is_writable("a._schemas"));
+  });
 }
 
 TEST_F(WaysBack, LoweringTheRetentionOfBackupsIsALoss) {

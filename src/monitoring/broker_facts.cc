@@ -103,10 +103,10 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   out.admissions = shard.admission().counts;
   out.audit = shard.audit().counts();
   out.lanes = shard.channel().lanes();
-  out.sent_to_racks = sent_to_other_racks(shard);
   out.share_sessions = shard.share_sessions().size();
   out.mirrors = shard.mirrors().figures();
   out.tiers = shard.tiers().figures();
+  out.sent_to_racks = sent_to_other_racks(shard, out.tiers);
   out.directory = shard.runtime().directory();
   out.disk_failed = !shard.directory_failure().empty();
   out.disk_full = shard.store() != nullptr && shard.store()->wal().disk_full();

@@ -133,7 +133,7 @@ constexpr Metric kTierShared{
     "The leader of the metadata reports it."};
 constexpr Metric kBackupAge{
     "taffrail_backup_age_seconds", "gauge", "",
-    "Age of the newest complete backup. The leader of the metadata reports it."};
+    "Age of the newest whole backup. The leader of the metadata reports it."};
 constexpr Metric kBackupHold{"taffrail_backup_hold_seconds", "gauge", "",
                              "Time for which the last backup delayed the commits of transactions."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",

@@ -37,7 +37,7 @@ Result<TierReply> take_cut_step(Task& task, BrokerContext& broker, const TierReq
 
 Result<TierReply> report_routes(Task& /*task*/, BrokerContext& broker,
                                 const TierRequest& /*request*/, Instant /*deadline*/) {
-  const RackBytes sent = sent_to_other_racks(broker);
+  const RackBytes sent = sent_to_other_racks(broker, broker.tiers().figures());
   return TierReply{.link_bytes = static_cast<int64_t>(sent.by_link),
                    .bucket_bytes = static_cast<int64_t>(sent.by_bucket)};
 }

@@ -18,6 +18,9 @@ inline constexpr size_t kFindingsOfShardMax = 20;
 /// A store accepts a signed request for 15 minutes, so a PUT or a DELETE may land that late.
 inline constexpr Duration kLateRequestMax = 20_min;
 
+/// What a partition reports while its owner keeps it out of the bucket.
+inline constexpr const char* kFrozenText = "remote.log.copy.disable has stopped its uploads";
+
 class Part {
  public:
   virtual ~Part() = default;

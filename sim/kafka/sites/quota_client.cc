@@ -27,6 +27,29 @@ bool knows_quota(SimCluster& cluster, uint32_t broker, int32_t rate) {
   return cluster.serving(broker) && std::ranges::all_of(cluster.node(broker)->shards(), knows);
 }
 
+struct LimitedFetch {
+  PartitionKey key;
+  uint32_t leader = 0;
+  NodeId node;  ///< That of the leader.
+  uint64_t life = 0;
+  protocol::FetchRequest fetch{.max_bytes = 1};
+};
+
+/// Fails unless the leader of the first partition of kOrders knows that the quota is `rate`.
+Result<LimitedFetch> plan_fetch(TwoSites& sites, History& history, int32_t rate) {
+  SimCluster& east = sites.cluster(kEast);
+  const Topic* topic = history.find(kEast, kOrders);
+  if (topic == nullptr) return fail(Errc::kNotFound);
+  const PartitionKey key{topic->id, 0};
+  const std::optional<uint32_t> leader = east.leader_of(key);
+  if (!leader || !knows_quota(east, *leader, rate)) return fail(Errc::kUnavailable);
+  const NodeId node = east.broker(*leader);
+  LimitedFetch plan{key, *leader, node, sites.world.incarnation(node)};
+  plan.fetch.topics.emplace_back().topic_id = key.topic;
+  plan.fetch.topics[0].partitions.push_back({.fetch_offset = history.log(key).owed_from()});
+  return plan;
+}
+
 }  // namespace
 
 template <class Request>
@@ -43,54 +66,36 @@ Result<typename Request::Response> Programs::ask_as_limited(Client& c, uint32_t 
 
 // Any batch uses up this quota for ten seconds.
 Result<> Programs::exceed_quota(Client& c) {
-  SimCluster& east = sites_.cluster(kEast);
-  const Topic* topic = history_.find(kEast, kOrders);
-  if (topic == nullptr) return fail(Errc::kNotFound);
-  const PartitionKey key{topic->id, 0};
-  const std::optional<uint32_t> leader = east.leader_of(key);
-  if (!leader || !knows_quota(east, *leader, 1)) return fail(Errc::kUnavailable);
-  const uint64_t life = sites_.world.incarnation(east.broker(*leader));
+  const LimitedFetch to = TRY(plan_fetch(sites_, history_, 1));
   const Instant began = sites_.world.now();
-  protocol::FetchRequest fetch{.max_bytes = 1};
-  fetch.topics.emplace_back().topic_id = key.topic;
-  fetch.topics[0].partitions.push_back({.fetch_offset = history_.log(key).owed_from()});
-  const auto first = TRY(ask_as_limited(c, *leader, fetch));
+  const auto first = TRY(ask_as_limited(c, to.leader, to.fetch));
   if (!has_records_beyond_quota(first)) return fail(Errc::kUnavailable);
   const auto is_served = [&](const auto& request) {
-    const auto answer = ask_as_limited(c, *leader, request);
+    const auto answer = ask_as_limited(c, to.leader, request);
     return answer && has_records_beyond_quota(*answer) && sites_.world.now() < began + 2_s &&
-           sites_.world.incarnation(east.broker(*leader)) == life;
+           sites_.world.incarnation(to.node) == to.life;
   };
   protocol::ShareFetchRequest take{
       .group_id = kJobs, .member_id = kLimitedClient, .max_wait_ms = 500, .max_records = 1};
-  take.topics.push_back({key.topic, {protocol::SharePartition{}}});
+  take.topics.push_back({to.key.topic, {protocol::SharePartition{}}});
   ++history_.reached["fetches beyond a quota"];
-  if (sites_.settings.on("tier.queue") ? is_served(take) : is_served(fetch))
+  if (sites_.settings.on("tier.queue") ? is_served(take) : is_served(to.fetch))
     history_.blame(
         history_.at(violated("quota", "{} gives records to a client that has used up its quota",
-                             sites_.world.name(east.broker(*leader))),
-                    key));
+                             sites_.world.name(to.node)),
+                    to.key));
   return {};
 }
 
 // What the client owed at the low rate takes no time at the high one.
 Result<> Programs::use_raised_quota(Client& c) {
-  SimCluster& east = sites_.cluster(kEast);
-  const Topic* topic = history_.find(kEast, kOrders);
-  if (topic == nullptr) return fail(Errc::kNotFound);
-  const PartitionKey key{topic->id, 0};
-  const std::optional<uint32_t> leader = east.leader_of(key);
-  if (!leader || !knows_quota(east, *leader, kRaised)) return fail(Errc::kUnavailable);
-  const uint64_t life = sites_.world.incarnation(east.broker(*leader));
-  protocol::FetchRequest fetch{.max_bytes = 1};
-  fetch.topics.emplace_back().topic_id = key.topic;
-  fetch.topics[0].partitions.push_back({.fetch_offset = history_.log(key).owed_from()});
-  const int32_t throttle_ms = TRY(ask_as_limited(c, *leader, fetch)).throttle_time_ms;
-  if (throttle_ms > 1000 && knows_quota(east, *leader, kRaised) &&
-      sites_.world.incarnation(east.broker(*leader)) == life)
+  const LimitedFetch to = TRY(plan_fetch(sites_, history_, kRaised));
+  const int32_t throttle_ms = TRY(ask_as_limited(c, to.leader, to.fetch)).throttle_time_ms;
+  if (throttle_ms > 1000 && knows_quota(sites_.cluster(kEast), to.leader, kRaised) &&
+      sites_.world.incarnation(to.node) == to.life)
     history_.blame(history_.at(violated("quota", "{} throttles a client whose quota was raised",
-                                        sites_.world.name(east.broker(*leader))),
-                               key));
+                                        sites_.world.name(to.node)),
+                               to.key));
   return {};
 }
 

@@ -7,9 +7,9 @@
 
 namespace taffrail {
 
-RackBytes sent_to_other_racks(BrokerContext& shard) {
-  const TierFigures tiers = shard.tiers().figures().value_or(TierFigures());
-  RackBytes sent{.by_link = tiers.inlined_bytes, .by_bucket = tiers.relayed_bytes};
+RackBytes sent_to_other_racks(BrokerContext& shard, const std::optional<TierFigures>& tiers) {
+  RackBytes sent;
+  if (tiers) sent = {.by_link = tiers->inlined_bytes, .by_bucket = tiers->relayed_bytes};
   const ClusterImage& image = shard.controller().image();
   const BrokerRecord* own = image.find_broker(shard.id());
   if (own == nullptr || shard.driver() == nullptr) return sent;

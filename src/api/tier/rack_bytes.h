@@ -2,16 +2,19 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 namespace taffrail {
 
 class BrokerContext;
+struct TierFigures;
 
 struct RackBytes {
   uint64_t by_link = 0;
   uint64_t by_bucket = 0;
 };
 
-RackBytes sent_to_other_racks(BrokerContext& shard);
+/// `tiers` are the shard's figures, if it has any.
+RackBytes sent_to_other_racks(BrokerContext& shard, const std::optional<TierFigures>& tiers);
 
 }  // namespace taffrail

@@ -2,11 +2,16 @@
 
 #include <fmt/core.h>
 
-#include <vector>
-
 #include "base/text/strings.h"
 
 namespace taffrail {
+
+std::string text_of_rules(const std::vector<security::Rule>& rules) {
+  std::vector<std::string> texts;
+  texts.reserve(rules.size());
+  for (const security::Rule& rule : rules) texts.push_back('"' + rule.text() + '"');
+  return joined_up_to(10, texts);
+}
 
 void find_missing_denials(const security::Rules& from, const security::Rules& own,
                           const std::string& original, const std::string& copy,
@@ -27,13 +32,10 @@ void find_missing_denials(const security::Rules& from, const security::Rules& ow
 
 Result<> check_denials_stay(const MirrorRecord& mirror, const std::set<security::Rule>& missing) {
   if (missing.empty() || !mirror.spec.copies_access || mirror.was_promoted) return {};
-  std::vector<std::string> texts;
-  texts.reserve(missing.size());
-  for (const security::Rule& rule : missing) texts.push_back('"' + rule.text() + '"');
   return fail(Errc::kInvalid,
               fmt::format("the new topics need the denials of their originals, which mirror {} "
                           "would remove; first add these rules at its source: {}",
-                          mirror.spec.name, joined_up_to(10, texts)));
+                          mirror.spec.name, text_of_rules({missing.begin(), missing.end()})));
 }
 
 }  // namespace taffrail

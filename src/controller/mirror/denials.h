@@ -3,12 +3,16 @@
 
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "controller/mirror/records.h"
 #include "security/rules.h"
 
 namespace taffrail {
+
+/// The first ten rules in quotes, for a message.
+std::string text_of_rules(const std::vector<security::Rule>& rules);
 
 /// Adds to `missing` the rules that `own` lacks to deny on `copy` what `from` denies on `original`.
 void find_missing_denials(const security::Rules& from, const security::Rules& own,

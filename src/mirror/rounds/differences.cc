@@ -6,6 +6,7 @@
 
 #include "base/internal_topics.h"
 #include "base/text/strings.h"
+#include "controller/mirror/denials.h"
 #include "controller/mirror/filters.h"
 #include "security/identity.h"
 
@@ -20,13 +21,6 @@ std::vector<T> only_in(const std::set<T>& some, const std::set<T>& others) {
   std::vector<T> rest;
   std::ranges::set_difference(some, others, std::back_inserter(rest));
   return rest;
-}
-
-std::string text_of_rules(const std::vector<security::Rule>& rules) {
-  std::vector<std::string> texts;
-  texts.reserve(rules.size());
-  for (const security::Rule& rule : rules) texts.push_back('"' + rule.text() + '"');
-  return joined_up_to(10, texts);
 }
 
 bool has_rule_for(const std::vector<security::Rule>& rules, const std::string& topic) {

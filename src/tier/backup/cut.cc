@@ -29,7 +29,6 @@ const NoteKind kNoteBackup("tier.backup");
 /// The longest hold of each attempt. Distant brokers would never finish within the first.
 constexpr std::array<int32_t, 4> kHoldsMs{250, 250, 500, 1000};
 constexpr int32_t kStepMs = 3000;
-constexpr std::string_view kFrozen = "remote.log.copy.disable has stopped its uploads";
 
 /// The topics that take part in a cut, with their numbers of partitions.
 std::map<TopicId, size_t> members_of(const ClusterImage& image) {
@@ -180,7 +179,10 @@ class Cut {
     manifest_.is_whole_elsewhere =
         !flaw_.empty() && is_whole_elsewhere_ &&
         feature_level(steward_.image(), kFormatVersion) >= kDeliveryFormatLevel;
-    manifest_.backup.trouble = (flaw_.empty() ? frozen_ : flaw_).substr(0, 1000);
+    manifest_.backup.trouble = flaw_.substr(0, 1000);
+    if (flaw_.empty() && !frozen_.empty())
+      manifest_.backup.trouble =
+          fmt::format("{}: {}", steward_.place_of(*frozen_.begin()), kFrozenText);
     return std::move(manifest_);
   }
 
@@ -291,8 +293,8 @@ class Cut {
                (has_objects || now.uploaded_bytes == 0)) {
       // Its owner has taken it out of the backups, so the rest stays whole, and older ones expire.
       accept(entry, now, has_objects && fits ? std::max(now.newest.end, entry.start) : entry.start);
-      entry.trouble = kFrozen;
-      if (frozen_.empty()) frozen_ = fmt::format("{}: {}", steward_.place_of(entry.key), kFrozen);
+      entry.trouble = kFrozenText;
+      frozen_.insert(entry.key);
       return true;
     } else if (reaches ||
                (now.start > std::max(entry.start, now.newest.end) && now.start >= entry.end)) {
@@ -326,9 +328,8 @@ class Cut {
   // A later leader knows nothing of a bundle, and uploads its records no more once that is
   // disabled.
   void keep_bundled(const TierPartition& old) {
-    const auto found = entries_.find(old.key);
-    if (found == entries_.end() || found->second.trouble != kFrozen) return;
-    TierPartition& entry = found->second;
+    if (!frozen_.contains(old.key)) return;
+    TierPartition& entry = entries_.at(old.key);
     if (entry.is_repeated || !old.is_bundled() || old.line != entry.line ||
         old.newest != entry.newest || old.end <= entry.end || entry.end < entry.newest.end)
       return;
@@ -368,8 +369,8 @@ class Cut {
   Manifest manifest_;
   std::set<TopicId> unrestored_;  ///< These were being restored when the cut began.
   Reports entries_;
-  std::string flaw_;    ///< The first reason why the backup is partial.
-  std::string frozen_;  ///< Names the first partition whose uploads are disabled.
+  std::string flaw_;               ///< The first reason why the backup is partial.
+  std::set<PartitionKey> frozen_;  ///< Their uploads are disabled.
   std::map<PartitionKey, std::string> flaws_;
   std::map<std::string, PartitionKey> places_;  ///< The members, once a finding has named one.
   bool is_whole_elsewhere_ = true;

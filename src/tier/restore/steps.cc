@@ -104,9 +104,13 @@ void Steps::remark(std::string text) {
   if (std::ranges::count(record_.remarks, text) == 0) record_.remarks.push_back(std::move(text));
 }
 
-Result<> Steps::submit(Task& task, const ControllerCommand& command) {
+Result<ControllerReply> Steps::send(Task& task, const ControllerCommand& command) {
   if (mirror::rounds::leading_term(broker_) != term_) return fail(Errc::kNotLeader);
-  const ControllerReply reply = TRY(broker_.controller().submit(task, command, soon()));
+  return broker_.controller().submit(task, command, soon());
+}
+
+Result<> Steps::submit(Task& task, const ControllerCommand& command) {
+  const ControllerReply reply = TRY(send(task, command));
   for (const ItemReply& item : reply.items) {
     if (item.error == protocol::ErrorCode::kInvalidUpdateVersion)
       return fail(Errc::kBusy, item.message);
@@ -192,8 +196,7 @@ Result<> Steps::try_creation(Task& task, const std::vector<MirrorTopic>& topics)
     // As for a mirror, the limits of teams do not apply to the pause.
     trial.topics.back().configs.erase(std::string(kRetentionPausedConfig));
   }
-  if (mirror::rounds::leading_term(broker_) != term_) return fail(Errc::kNotLeader);
-  const ControllerReply reply = TRY(broker_.controller().submit(task, trial, soon()));
+  const ControllerReply reply = TRY(send(task, trial));
   const ReservedNames reserved(image());
   for (const ItemReply& item : reply.items)
     // A mirror reserves a name against the trial, which checks that late, but not against a

@@ -52,6 +52,9 @@ class Steps {
   const ClusterImage& image() const { return broker_.controller().image(); }
   Instant soon() const { return broker_.runtime().now() + kStepTime; }
   void remark(std::string text);
+  /// Errors: also kNotLeader once the term has ended.
+  Result<ControllerReply> send(Task& task, const ControllerCommand& command);
+  /// Like send(), but also fails if an item of the reply has an error.
   Result<> submit(Task& task, const ControllerCommand& command);
   Result<> store(Task& task, std::string_view step, std::vector<ArchiveCommand::Change> more = {});
   Result<std::vector<MirrorTopic>> plan_topics(const BackupReader& backup);

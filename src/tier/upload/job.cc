@@ -258,8 +258,7 @@ std::string UploadJob::trouble(const Partition& partition) const {
   if (!may_upload(partition) && is_copy_stopped(partition) && is_provisional(partition))
     return "its leader has not yet confirmed that the bucket keeps its objects";
   if (!may_upload(partition))
-    return partition.config().is_copy_disabled ? "remote.log.copy.disable has stopped its uploads"
-                                               : "it is being restored";
+    return partition.config().is_copy_disabled ? kFrozenText : "it is being restored";
   if (is_damaged(partition)) return "one of its objects is damaged or missing";
   if (!behind_since_) return {};
   if (archive_.empty()) return "the cluster has not yet written its marker to the bucket";

@@ -326,6 +326,9 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   if (damaged || torn || has_bad_entry) salvaged = TRY(salvage_chunks(task, log, r.state));
   const LogState& state = r.state;
   RecoveredFiles files = TRY(open_files(task, log, state));
+  // An earlier start may have been killed between its cut of the last segment and the sync.
+  if ((damaged || torn || has_bad_entry) && !files.segments.empty())
+    TRY(files.segments.back()->make_end_durable(task));
   LogParts& parts = store_.parts_of(log);
   parts.home.set_quarantined_at(files.quarantined_at);
   parts.snapshot.restore(state.snapshot);

@@ -113,6 +113,7 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
     // Chunks that no checkpoint vouches for: their entries are still in the write-ahead log, and
     // what the page cache shows of them may not be on the disk.
     TRY(segment->file_->truncate(task, end));
+    TRY(segment->make_end_durable(task));
   }
   const uint64_t wanted = end == 0 ? size : end;
   segment->end_ = kSegmentHeaderSize;
@@ -189,6 +190,11 @@ void Segment::note_place(const DataPlace& place) {
     after[-1].size += place.size;
   else
     places_.insert(after, place);
+}
+
+Result<> Segment::make_end_durable(Task& task) {
+  const Result<> synced = file_->sync(task);
+  return synced || synced.error().code == Errc::kNoSpace ? Result<>() : synced;
 }
 
 Result<> Segment::sync(Task& task) {

@@ -170,6 +170,10 @@ class Segment {
   Result<> append(Task& task, std::span<const ChunkContent> chunks, ByteView note);
   /// Errors: kIo; never retried by the caller.
   Result<> sync(Task& task);
+  /// Keeps a power cut from bringing back the chunks that a start has cut off. The log may get
+  /// other entries in their place, and a later start would salvage them (I-R4). A full disk is no
+  /// error.
+  Result<> make_end_durable(Task& task);
   bool synced() const { return synced_end_ == end_ && !cut_; }
   uint64_t end() const { return end_; }
   uint64_t synced_end() const { return synced_end_; }

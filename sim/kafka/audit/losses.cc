@@ -40,6 +40,10 @@ void Ledger::forget_up_to(LogIndex last) {
 }
 
 void Ledger::cut(LogIndex from, LogIndex prefix) {
+  // A compaction has carried the commit out, so these records stay visible without its marker.
+  for (LedgerBatch& batch : batches)
+    batch.may_appear |= batch.index <= prefix && batch.transactional && is_committed(batch) &&
+                        batches[*batch.ended_by].index >= from;
   const auto lost = std::ranges::lower_bound(batches, from, {}, &Applied::index);
   cut_off.insert(cut_off.end(), lost, batches.end());
   batches.erase(lost, batches.end());

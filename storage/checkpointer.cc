@@ -107,10 +107,16 @@ Result<> Checkpointer::remove(Task& task, std::shared_ptr<Segment> segment) {
 void Checkpointer::run_removal(Task& task) {
   constexpr Duration kWhileRead = 100_ms;
   while (!removed_.empty()) {
-    const Removed gone = std::move(removed_.front());
-    removed_.pop_front();
-    while (gone.segment.use_count() > 1 || gone.segment->file().use_count() > 1)
+    // A response to a slow client may hold its segment for days, and must keep no other.
+    const auto unread = std::ranges::find_if(removed_, [](const Removed& one) {
+      return one.segment.use_count() == 1 && one.segment->file().use_count() <= 1;
+    });
+    if (unread == removed_.end()) {
       if (!runtime_.sleep_for(task, kWhileRead)) return;
+      continue;
+    }
+    const Removed gone = std::move(*unread);
+    removed_.erase(unread);
     // A crash may bring its name back until then, and it would be found cut short.
     const std::string& path = gone.segment->path();
     const Result<> synced = runtime_.disk().sync_directory(task, path.substr(0, path.rfind('/')));

@@ -406,6 +406,46 @@ TEST(Store, ALargeFileIsFreedInSteps) {
   EXPECT_FALSE(is_there());
 }
 
+TEST(Store, AFileThatIsStillBeingSentKeepsNoOtherFromBeingFreed) {
+  TestWorld world;
+  StoreOptions options = tiny_options();
+  options.wal_first_segment_bytes = options.wal_segment_bytes = 4 << 20;
+  options.wal_group_bytes_max = 1 << 20;
+  options.arena_bytes = 16 << 20;
+  options.chunk_bytes = 256 << 10;
+  options.segment_bytes = 2 << 20;
+  ASSERT_TRUE(world.open(options));
+  std::vector<std::weak_ptr<File>> files;
+  LocatedBatches sent;
+  ASSERT_TRUE(world.run([&](Task& task) {
+    Log* log = OK(world.store->create_log(test_key(0)));
+    for (int i = 0; i < 80; ++i) {
+      ASSERT_TRUE(world.store->wal().wait_durable(task, append_batches(*log, Term(1), 1, 100'000)));
+      log->set_committed(log->last_index());
+    }
+    ASSERT_TRUE(world.store->checkpoint(task));
+  }));
+  world.crash(false);  // Batches in memory are not sent from their files.
+  ASSERT_TRUE(world.open(options));
+  ASSERT_TRUE(world.run([&](Task& task) {
+    Log* log = world.store->find_log(test_key(0));
+    for (const size_t segment : {1U, 0U}) {
+      sent = log->locate_batches(task, log->segments().at(segment).base_offset, log->next_offset(),
+                                 1 << 20);
+      files.push_back(sent.ranges.at(0).file);
+    }
+    const SegmentInfo third = log->segments().at(2);
+    ASSERT_TRUE(world.store->wal().wait_durable(
+        task, OK(log->set_log_start(third.base_offset, third.first_index))));
+  }));
+  world.pass(5_s);
+  EXPECT_TRUE(files[0].expired());
+  EXPECT_FALSE(files[1].expired());
+  sent = {};
+  world.pass(5_s);
+  EXPECT_TRUE(files[1].expired());
+}
+
 TEST(Store, ReadBatchesKeepsItsPromises) {
   TestWorld world;
   ASSERT_TRUE(world.open(tiny_options()));

@@ -151,7 +151,7 @@ class RequestHandler {
     (void)task, (void)connection;
     return {};
   }
-  /// True: this request is begun only once all earlier ones of its connection are answered.
+  /// True: this request waits up to `idle_max` until all earlier ones are answered.
   virtual bool waits_for_earlier(ByteView /*frame*/) const { return false; }
   /// `frame` is one request without its length. The next request of the same connection is not
   /// begun before this returns, so what must keep its order (appending) happens here.

@@ -351,11 +351,15 @@ Result<> ServerConnection::await_unmuted(Task& task) {
 // Waits until another request of this size may start. Any size may if none is in flight. Before
 // admission, requests run one at a time.
 Result<> ServerConnection::await_space(Task& task, size_t frame_size, bool is_alone) {
+  // Nobody reads meanwhile, so a long poll would otherwise hide for a day that its client has gone.
+  const Instant alone_until = is_alone ? runtime_.now() + options_.idle_max : Instant::never();
   while (!broken_ && in_flight_ > 0 &&
          (is_alone || place_ || in_flight_ >= options_.in_flight_max ||
           in_flight_bytes_ + frame_size > options_.in_flight_bytes_max ||
           (options_.memory != nullptr && options_.memory->is_full()))) {
-    TRY(sent_.wait(task));
+    if (sent_.wait(task, is_alone ? alone_until : Instant::never())) continue;
+    if (task.cancelled()) return fail(Errc::kCancelled);
+    is_alone = false;
   }
   if (broken_) return fail(Errc::kClosed);
   return {};

@@ -271,6 +271,10 @@ class HttpBucket final : public Client {
     }
     const auto time_for = [&](ByteCount bytes) {
       const Duration time = kAttemptTime + 1_s * static_cast<int64_t>(bytes / 256_KiB);
+      // A large body that is cut short is sent again from its start, so the last repetition that
+      // fits gets all the time that is left.
+      const Instant with_next = runtime_.now() + time * call.time_factor * 3;
+      if (bytes >= 256_KiB && call.time_factor > 1 && with_next > deadline) return deadline;
       return std::min(deadline, runtime_.now() + time * call.time_factor);
     };
     const auto broken = [&](const Error& error) {

@@ -165,6 +165,8 @@ Result<size_t> PosixFile::read_at(Task& task, uint64_t position, MutableBytes in
   ++counters_.disk_reads;
   DiskOp op;
   op.past_cache = into.size() >= (task.is_sweeping() ? kSweepPastCache : kReadPastCache);
+  // A sweep that looks for the bad page in small reads must not find a good copy in the cache.
+  op.past_cache |= has_failed_read_ && task.is_sweeping();
   if (into.size() <= kInlineReadMax && !op.past_cache) {
     // RWF_NOWAIT: what the page cache holds, and EAGAIN where the disk would have to be asked. Zero
     // is the end of the file; any error is left to the thread that may wait.
@@ -183,6 +185,7 @@ Result<size_t> PosixFile::read_at(Task& task, uint64_t position, MutableBytes in
   op.into = into;
   queue_.run(task, op);
   counters_.disk_bytes_read += op.bytes;
+  has_failed_read_ |= op.error != 0;
   if (op.error != 0) return file_failure(op.error, "read", path_);
   return op.bytes;
 }

@@ -58,6 +58,7 @@ class PosixFile final : public File {
   Fd fd_;
   DirectWrites direct_;
   bool caches_writes_ = false;
+  bool has_failed_read_ = false;
   uint64_t written_end_ = 0;  ///< All bytes before this were written through this object.
   std::string path_;
 };

@@ -96,6 +96,16 @@ TEST_F(S3Client, OutlastsEachTroubleAndAWrongClock) {
   }
 }
 
+// Attempts of 7, 14 and 14 seconds would each be cut short.
+TEST_F(S3Client, GivesTheLastAttemptOfALargePutAllTheTimeThatIsLeft) {
+  run([&](Task& task, s3::Client& bucket) {
+    ASSERT_TRUE(bucket.put(task, "small", Slice("1"), soon()));
+    store.latency = 20_s;
+    const Instant deadline = world.runtime(machine).now() + 35_s;
+    EXPECT_TRUE(bucket.put(task, "large", Slice(std::string(1_MiB, 'x')), deadline));
+  });
+}
+
 TEST_F(S3Client, RepeatsAPutOnAStoreThatWritesNoNameTwice) {
   store.refuses_overwrites = true;
   run([&](Task& task, s3::Client& bucket) {

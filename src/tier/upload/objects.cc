@@ -19,8 +19,8 @@ constexpr size_t kPutsOfPartitionMax = 4;
 constexpr Duration kUploadStepMax = 20_s;
 /// A drop that takes longer to find its objects leaves the rest to the next one.
 constexpr Duration kDropSearchTime = 5_s;
-/// A PUT gets the time that it takes at this rate, too.
-constexpr ByteCount kSlowestPutBytesPerMs = 64;
+/// A PUT gets the time that it takes at this rate, too. Its first attempt may use a fifth of that.
+constexpr ByteCount kSlowestPutBytesPerMs = 50;
 
 // A smaller object gets none, and frees the idle ones, whose memory it has reserved.
 Slice buffer_for_object(UploadContext& context, ByteCount size_bytes) {

@@ -202,6 +202,24 @@ TEST_F(BadInput, AFrameThatNeverEndsIsGivenUp) {
   });
 }
 
+TEST_F(BadInput, ARequestThatWaitsForALongPollDoesNotHideTheRestOfItsConnection) {
+  NodeConfig config = small_config();
+  config.server.idle_max = 5_s;
+  BrokerWorld other(2, 1, config);
+  other.create_topic("t", 1, 1);
+  other.run([&](Wire& wire) {
+    FetchRequest poll = fetch_request("t", 0, 0);
+    poll.max_wait_ms = 3'600'000;
+    wire.send(wire.frame_of(poll, 12));
+    wire.send(wire.frame_of(ListOffsetsRequest{}, 1));
+    wire.send(wire.frame_of(produce_request("t", 0, batch_of({"a"})), 8));
+    ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 4_s));
+    EXPECT_EQ(other.replica(0, "t")->view().log_end, Offset(0));
+    ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 2_s));
+    EXPECT_EQ(other.replica(0, "t")->view().log_end, Offset(1));
+  });
+}
+
 TEST_F(BadInput, BatchesAreRefusedAsKafkaDoes) {
   w.run([&](Wire& wire) {
     struct Case {

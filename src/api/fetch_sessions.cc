@@ -18,6 +18,8 @@ namespace {
 // A request of a session may go through all its partitions without a pause. A fetch without a
 // session is answered in turns.
 constexpr size_t kSessionPartitionsMax = 20'000;
+// Most clients that exit or crash leave their sessions behind.
+constexpr Duration kAbandonedAfter = 10_min;
 
 bool fits_session(const FetchRequest& request) {
   return partitions_in(request) <= kSessionPartitionsMax &&
@@ -236,6 +238,8 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
 }
 
 int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now) {
+  for (auto next = sessions_.begin(); next != sessions_.end();)
+    if (const auto& [id, session] = *next++; now - session.used >= kAbandonedAfter) end(auto(id));
   const size_t partitions = partitions_in(request);
   if (partitions == 0 || !fits_session(request) || !make_space(now, 1, partitions)) return 0;
   int32_t id = 0;

@@ -144,6 +144,16 @@ TEST(FetchSessions, OneThatAsksForNothingIsOver) {
   EXPECT_EQ(sessions.size(), 0u);
 }
 
+TEST(FetchSessions, AbandonedOnesEndBeforeTheCacheIsFull) {
+  CounterRandom random(1);
+  FetchSessions sessions(random, {});
+  for (int minute = 0; minute < 60; ++minute) {
+    FetchRequest request = asking({0});
+    EXPECT_NE(begin_whole(sessions, request, kByName, kNow + 1_min * minute).session, 0);
+  }
+  EXPECT_EQ(sessions.size(), 10u);
+}
+
 TEST(FetchSessions, AnErrorIsToldEachTimeAndItsEndAsWell) {
   CounterRandom random(1);
   FetchSessions sessions(random, {});

@@ -108,11 +108,14 @@ Result<Log*> Store::create_log(const PartitionKey& key, Past past, int64_t joine
 }
 
 void Store::doubt_all() {
-  for (const auto& [key, log] : logs_) {
-    log->promise.doubt_all();
-    log->frames.queue_state();
-    log->frames.record_promise();
-  }
+  for (const auto& [key, parts] : logs_) doubt(parts->log);
+}
+
+void Store::doubt(const Log& log) {
+  LogParts& parts = parts_of(log);
+  parts.promise.doubt_all();
+  parts.frames.queue_state();
+  parts.frames.record_promise();
 }
 
 Log* Store::find_log(const PartitionKey& key) {

@@ -57,6 +57,8 @@ class Store final : private Wal::Listener {
   /// The disk has gone back in time, so every log becomes possibly_longer(), with a doubtful hard
   /// state. That survives once all that is queued is durable.
   void doubt_all();
+  /// The same for one log.
+  void doubt(const Log& log);
   /// While this is set, create_log() assumes that the logs which may have existed were lost.
   void set_lacks_logs(bool lacks) { lacks_logs_ = lacks; }
   /// Null if it does not exist. The log lives until remove_log() or the store ends.

@@ -18,7 +18,7 @@ constexpr std::string_view kThenNames[] = {"nothing", "leader_dies", "leader_is_
 constexpr std::string_view kPlanNames[] = {
     "lone_ack",    "unclean_start", "departing_leader", "relay",          "furthest_learner",
     "missed_move", "lost_snapshot", "lost_arrival",     "single_damaged", "single_replaced",
-    "lost_shard",  "lost_deletion", "put_back",         "unregistered"};
+    "lost_shard",  "lost_deletion", "put_back",         "unregistered",   "put_back_alone"};
 
 constexpr std::string_view kLaneBreakNames[] = {"reset", "refuse", "stall", "black_hole"};
 

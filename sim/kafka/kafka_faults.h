@@ -177,6 +177,7 @@ enum class Plan : uint8_t {
   kLostDeletion,     ///< The frame that deleted a log is damaged.
   kPutBack,          ///< The only follower with an entry starts from an old copy of its disks.
   kUnregistered,     ///< A broker that cannot register has the only log that can win.
+  kPutBackAlone,     ///< The only replica starts from a copy that predates a move.
 };
 
 /// What kBreakLane does to the connections. It is the fault's first word.

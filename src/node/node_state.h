@@ -96,6 +96,8 @@ struct Node::State {
   std::map<uint64_t, uint64_t> save_further_positions(Task& task, uint64_t next);
   void share_position();
   bool on_position_seen(BrokerId by, const SeenPosition& seen);
+  bool is_fork();
+  void stop_as_fork(Task& task, BrokerId witness);
   Result<> go_back(Task& task, const std::string& evidence, uint64_t reached);
   void run_position(Task& task);
   void wake_position();

@@ -136,7 +136,11 @@ bool Ambush::lose_entry(uint32_t broker) {
 }
 
 bool Ambush::put_back(uint32_t broker, std::vector<DiskImage>& copies) {
-  if (raft(broker) == nullptr || !harms_.allows_damage(broker)) return false;
+  return raft(broker) != nullptr && put_back_beside(broker, broker, copies);
+}
+
+bool Ambush::put_back_beside(uint32_t absent, uint32_t broker, std::vector<DiskImage>& copies) {
+  if (!harms_.allows_damage(absent)) return false;
   harms_.note_damage(broker);
   cut_power(broker);
   for (uint32_t d = 0; d < copies.size(); ++d)

@@ -52,6 +52,9 @@ class Ambush {
   bool lose_entry(uint32_t broker);
   /// Cuts the power, and replaces the disks. False if the promise does not cover damage now.
   bool put_back(uint32_t broker, std::vector<DiskImage>& copies);
+  /// The same for a plan that knows of another replica with all that `broker` has. The promise
+  /// would count the membership that `absent` still remembers, so it is asked about that broker.
+  bool put_back_beside(uint32_t absent, uint32_t broker, std::vector<DiskImage>& copies);
 
   // The steps look with these. A broker without a running replica has an empty log.
 

@@ -374,6 +374,61 @@ void lay_put_back(Ambush& a) {
   a.wait(3_s);
 }
 
+// Whether `broker` has stored all that `other` has, in each group that they share.
+bool has_caught_up(const Ambush& a, uint32_t broker, uint32_t other) {
+  const SimCluster& cluster = a.stage.cluster;
+  if (!cluster.serving(broker) || !cluster.serving(other)) return false;
+  const auto has_all = [&](const PartitionKey& key) {
+    const RaftGroup* theirs = cluster.replica(other, key);
+    const RaftGroup* own = cluster.replica(broker, key);
+    return own == nullptr || theirs == nullptr ||
+           (own->raft().leader() && own->log().last() == theirs->log().last() &&
+            own->log().durable_index() >= own->log().last_index());
+  };
+  for (const auto& [id, topic] : cluster.node(other)->controller()->image().topics())
+    for (PartitionKey key{id, 0}; std::cmp_less(key.partition, topic.partitions.size());
+         ++key.partition)
+      if (!has_all(key)) return false;
+  return has_all(kMetadataPartition);
+}
+
+// The victim first meets a broker that has the newest metadata, but was down when the copy was
+// taken. So only the metadata can tell that the witness has become a voter.
+void lay_put_back_alone(Ambush& a) {
+  if (!has_shape(a, 2, 0)) return;
+  const uint32_t victim = a.followers[0];
+  const uint32_t witness = a.followers[1];
+  const uint32_t absent = a.leader;
+  const NodeId node = a.stage.cluster.broker(victim);
+  const auto copies = std::make_shared<std::vector<DiskImage>>();
+  Ambush::Brokers later{witness};
+  if (a.stage.draws(a.fault).hits(1, 2, "the victim stays")) later.push_back(victim);
+  await_move_to(a, {victim});
+  a.then([=, &a] { a.cut_power(absent); });
+  a.wait(1_s);
+  a.then([=, &a] {
+    for (uint32_t d = 0; d < a.stage.world.disk_count(node); ++d)
+      copies->push_back(copy_of(a.stage.world.disk(node, d), a.stage.draws(a.fault)));
+    a.move_to(later);
+  });
+  a.wait(5_s);
+  a.await("the copy is put back", [=, &a] {
+    if (!a.stage.cluster.serving(witness) || !a.stage.cluster.serving(victim)) return false;
+    const PartitionRecord* record =
+        a.stage.cluster.node(witness)->controller()->image().find_partition(a.key);
+    return record != nullptr && !record->moving() && a.raft(witness) != nullptr &&
+           a.commit(witness) == a.last(witness) && a.put_back_beside(absent, victim, *copies);
+  });
+  a.then([=, &a] { a.start(absent); });
+  a.await(
+      "the third broker has caught up", [=, &a] { return has_caught_up(a, absent, witness); }, 5_s);
+  a.then([=, &a] {
+    a.cut_power(witness);
+    a.start(victim);
+  });
+  a.wait(3_s);
+}
+
 // Gives up if another fault begins, and fails the run if `holds` does not within `timeouts`. A
 // start also waits two seconds for the seeds that are down.
 void require(Ambush& a, std::string_view what, int timeouts, std::function<bool()> holds) {
@@ -439,6 +494,8 @@ void lay_plan(Ambush& ambush) {
       return lay_lost_deletion(ambush);
     case Plan::kPutBack:
       return lay_put_back(ambush);
+    case Plan::kPutBackAlone:
+      return lay_put_back_alone(ambush);
     case Plan::kUnregistered:
       return lay_unregistered(ambush);
   }

@@ -88,6 +88,11 @@ void put_a_directory_back(Script& play) {
   play.wait(13_s);
 }
 
+void put_a_single_replica_back(Script& play) {
+  set_plan(play.add(KafkaFault::kAmbush), Plan::kPutBackAlone);
+  play.wait(14_s);
+}
+
 void start_without_controllers(Script& play) {
   separate_controllers(play);
   set_plan(play.add(KafkaFault::kAmbush), Plan::kUnregistered);
@@ -126,8 +131,9 @@ bool draw_promise(Scenario& scenario, Tape& tape) {
   if (!draws.hits(1, 12, "a promise is aimed at")) return false;
   Script play = themes::begin_aimed(scenario, tape, 60);
   play.one_of({change_leaders_by_plan, change_leaders_by_plan, stop_beside_stalled_followers,
-               put_a_directory_back, put_a_directory_back, start_without_controllers,
-               depose_leaders, depose_leaders, delete_transactions})(play);
+               put_a_directory_back, put_a_directory_back, put_a_single_replica_back,
+               start_without_controllers, depose_leaders, depose_leaders,
+               delete_transactions})(play);
   play.add(FaultKind::kHeal);
   scenario.length = play.now - Instant{};
   return true;

@@ -9,6 +9,7 @@
 #include "controller/configs/setting_keys.h"
 #include "coordinator/kinds.h"
 #include "node/shard/announcer.h"
+#include "node/shard/log_members.h"
 #include "node/shard/trash.h"
 #include "partition/mirror/mirroring.h"
 #include "partition/queues/queues.h"
@@ -67,6 +68,22 @@ void for_each_topic_in_turns(Task& task, Runtime& runtime, const ClusterView& cl
     visit_and_yield(at->second);
     at = cluster.image().topics().upper_bound(id);
   }
+}
+
+// Another replica gets its vote only by an entry of the sole voter's log. If that log lacks the
+// entry, it is an old copy, even if no node that knows its position can be reached (I-R21).
+bool has_forgotten_voter(const ClusterImage& image, const PartitionRecord& record, const Log& log,
+                         const ReplicaId& self) {
+  if (record.joined.empty() || log.promise().possibly_longer()) return false;
+  const auto members = members_if_sole_voter(log, self, record.first_members());
+  const auto is_forgotten = [&](const ReplicaId& voter) {
+    const BrokerRecord* broker = image.find_broker(voter.node);
+    return voter != self && record.joined_at(voter) >= std::max<int64_t>(members->revision, 1) &&
+           broker != nullptr && broker->replica_of(log.key()) == voter;
+  };
+  // A replica that is still being filled has not reached its own membership.
+  return members && members->revision >= log.promise().joined() &&
+         std::ranges::any_of(record.moving() ? record.original : record.replicas, is_forgotten);
 }
 
 // `record` is the partition in this broker's metadata.
@@ -226,8 +243,12 @@ Result<> Reconciler::open_and_close(Task& task, const TopicSelection& changed) {
         // A partition without a log here may have moved away. A stale image would recreate it empty
         // under its old identity. The image is recent enough once this start's registration is
         // applied. A log that may have lost its membership needs that assignment too.
+        // So does a sole voter, because no other voter would tell it of a move (I-R21).
         const Log* log = store_->find_log(key);
-        if (registered_ || (log != nullptr && !log->promise().hard_state_doubtful()))
+        if (registered_ ||
+            (log != nullptr && !log->promise().hard_state_doubtful() &&
+             (cluster_->image().brokers().size() <= 1 ||
+              !members_if_sole_voter(*log, shard_.self, topic.partitions[p].first_members()))))
           to_open.push_back({topic.id, key.partition});
       } else if (topic.partitions[p].is_newer_than(open->second->log().last().term)) {
         wanted.erase(key);  // A snapshot has taken the image past the loss and the new partition.
@@ -343,6 +364,12 @@ Result<> Reconciler::open_partition(Task& task, const TopicRecord& topic, int32_
   if (log->promise().hard_state().term < record.first_term)
     (void)log->save_hard_state({record.first_term, {}});
   log->set_name(fmt::format("{}-{}", topic.name, partition));
+  if (!fresh && registered_ && has_forgotten_voter(cluster_->image(), record, *log, shard_.self)) {
+    runtime_.log().error("node",
+                         "{}: the log lacks a finished move, so its data directory is an old copy",
+                         log->name());
+    store_->doubt(*log);
+  }
   if (record.everywhere().size() == 1)
     report_cut_log(runtime_, shard_.notices, store_->recovery(), *log);
   Configuration bootstrap;

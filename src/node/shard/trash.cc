@@ -7,6 +7,7 @@
 #include "consensus/raft/configuration.h"
 #include "controller/configs/topic_limits.h"
 #include "node/balance/balancer_status.h"
+#include "node/shard/log_members.h"
 #include "node/shard/trash_order.h"
 #include "storage/checkpointer.h"
 #include "storage/compaction/compacted_file.h"
@@ -24,12 +25,6 @@ constexpr ByteCount kTrashReadBytes = 1_MiB;
 constexpr Duration kUndeleteHold = 5_min;
 constexpr Duration kListedWithin = 2_min;
 constexpr const char* kStraysFinding = "stray logs";
-
-std::optional<Configuration> newest_members(const Log& log) {
-  if (log.configs().empty()) return Configuration{};
-  Result<Configuration> members = decode_configuration(log.configs().back().payload);
-  return members ? std::optional(*std::move(members)) : std::nullopt;
-}
 
 std::string_view why_closed(Fate fate) {
   if (fate == Fate::kStray) return "the metadata neither assigns it nor records its removal";

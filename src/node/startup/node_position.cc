@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include "node/node_state.h"
+#include "node/shard/log_members.h"
 #include "node/shard/reconciler.h"
 
 namespace taffrail {
@@ -73,7 +74,10 @@ Result<> Node::State::load_position(Task& task) {
       return go_back(task,
                      fmt::format("data directory {} is older than the first", one.directory + 1),
                      file.own);
-    if (is_unknown && was_used && (file.inherited == 0 || *one.position < file.inherited))
+    // Directories that a version without positions has used together have not changed partners.
+    const bool is_upgraded = known_cluster_ && position_.durable.own == 0 && *one.position == 0;
+    if (is_unknown && was_used && !is_upgraded &&
+        (file.inherited == 0 || *one.position < file.inherited))
       file.inherited = *one.position + 1;
     position_.has_news |= file.disks.try_emplace(disk, *one.position).second;
   }
@@ -127,6 +131,7 @@ bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
   if (seen.position <= reached || seen.position > kPositionMax) return true;
   if (stopped_ || std::exchange(position_.is_going_back, true)) return false;
   runtime_.spawn(scope_, "node/go-back", [this, by, seen](Task& task) {
+    if (is_fork()) return stop_as_fork(task, by);
     // After an error, the next greeting begins again.
     const Result<> done = go_back(
         task, fmt::format("node {} has seen a later state of this node", by.value), seen.position);
@@ -136,6 +141,31 @@ bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
     position_.is_going_back = false;
   });
   return false;
+}
+
+// Whether this node is the only voter of its stored metadata, and has committed by itself or has no
+// learner that a doubt could poll.
+bool Node::State::is_fork() {
+  const Log* log = shard_.store()->find_log(kMetadataPartition);
+  if (log == nullptr) return false;
+  std::vector<ReplicaId> founders;
+  founders.reserve(identity_.voters.size());
+  for (const FoundingVoter& voter : identity_.voters) founders.push_back(voter.replica);
+  const auto members = members_if_sole_voter(*log, identity_.replica, std::move(founders));
+  return members && (members->learners.empty() || log->quarantined_at() ||
+                     (controller_ != nullptr && controller_->is_leader()));
+}
+
+// The mark keeps the next start from serving clients before another node is heard.
+void Node::State::stop_as_fork(Task& task, BrokerId witness) {
+  Log& log = *shard_.store()->find_log(kMetadataPartition);
+  if (!log.quarantined_at()) (void)log.save_quarantine(task, log.last_index());
+  if (task.cancelled()) return;
+  runtime_.stop_node(fmt::format(
+      "node {} has seen a later state of this node, so the data directories are an old copy. They "
+      "hold the only voter of the metadata, and would form a cluster of their own. Keep a copy of "
+      "them, and see \"An old copy of a node\" in the manual",
+      witness.value));
 }
 
 // Returns the disks that have that position now.

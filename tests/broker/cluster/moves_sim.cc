@@ -174,6 +174,24 @@ TEST_F(Moves, ThereAndBackAgain) {
   EXPECT_EQ(read("t"), 6);
 }
 
+// Its new log holds no membership yet, so its only voter seems to be the founder (I-R21).
+TEST_F(Moves, AFounderThatRestartsOnItsWayBackIsNoOldCopy) {
+  w = std::make_unique<BrokerWorld>(3, 3);
+  w->create_topic("t", 1, 1, {{"file.delete.delay.ms", "1"}});
+  const uint32_t founder = w->leader_of("t");
+  const uint32_t other = (founder + 1) % 3;
+  EXPECT_EQ(move("t", {{sim::id_of_broker(other)}}), ErrorCode::kNone);
+  w->world.run_for(60_s);
+  w->world.kill(w->cluster.broker(other));
+  w->world.run_for(10_s);
+  EXPECT_EQ(move("t", {{sim::id_of_broker(founder)}}), ErrorCode::kNone);
+  w->world.run_for(5_s);
+  w->world.restart(w->cluster.broker(founder));
+  w->world.run_for(10_s);
+  ASSERT_NE(w->replica(founder, "t"), nullptr);
+  EXPECT_TRUE(w->log_lines("old copy").empty());
+}
+
 // Group 0 does not reach a replica that leaves and comes back, its partition's leader does. Then a
 // snapshot tells it of a time at which it was away.
 TEST_F(Moves, AReplicaReturnsWhileItsMetadataIsStale) {

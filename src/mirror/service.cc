@@ -6,6 +6,7 @@
 #include <set>
 
 #include "client/security.h"
+#include "controller/configs/features.h"
 #include "controller/mirror/decide.h"
 #include "mirror/actions.h"
 #include "mirror/copy/copier.h"
@@ -108,6 +109,10 @@ MirrorReply Service::serve(Task& task, const MirrorRequest& request) {
   if (request.action != kIdentify && request.action != kAccess)
     if (const auto early = refuse_early_mirror(broker_.controller().image()))
       return {early->error, early->message};
+  // Every node gives the answer of version 0.5, so a command takes one way whomever it asks.
+  if (request.action == kCompare)
+    if (auto why = why_delivery_level_is_missing(broker_.controller().image(), "A comparison"))
+      return {protocol::ErrorCode::kInvalidRequest, *std::move(why)};
   return kRequests.serve(task, broker_, request);
 }
 

@@ -49,6 +49,25 @@ TEST_F(Bundles, AThousandPartitionsWithOneRecordEachCostAFewRequests) {
   });
 }
 
+// A node of version 0.5 could not read the manifest, and the restore would hold the upgrade up.
+TEST_F(Bundles, AreNotRestoredIntoAClusterThatIsStillBeingUpgraded) {
+  on([&](const Bench& b) {
+    b.create("t");
+    for (const char* value : {"1", "2"}) {
+      b.write("t", {value});
+      b.back_up();
+    }
+  });
+  ASSERT_FALSE(bundles().empty());
+  sim::ClusterOptions older = real_objects();
+  older.config.format_limit = 5;
+  on(add_second(older), [&](const Bench& b) {
+    const auto done = admin::restore_backup(b.task, b.at, {.source = "prod"}, {}, b.in());
+    ASSERT_FALSE(done);
+    EXPECT_THAT(done.error().message, testing::HasSubstr("runs version 0.6"));
+  });
+}
+
 TEST_F(Bundles, GiveWayToAnObjectOnceTheyHaveRepeatedAMebibyteOr128Times) {
   on([&](const Bench& b) {
     const TopicId small = b.create("small");

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 
+#include "admin/format_level.h"
 #include "admin/inquiry.h"
 #include "admin/mirror/site.h"
 #include "base/text/strings.h"
@@ -531,10 +532,10 @@ class Promoter {
     spec.name = spec.source = options_.reverse;
     spec.from = MirrorFrom::kStart;
     const MirrorReply there = TRY(source_->list(task));
-    const bool is_in_use =
+    is_reversed_in_use_ =
         std::ranges::any_of(mirrored_topics(there, spec.name), &MirroredTopic::follows);
     for (const MirrorStatus& other : there.mirrors)
-      if (is_in_use && other.record.spec.name == spec.name) spec = other.record.spec;
+      if (is_reversed_in_use_ && other.record.spec.name == spec.name) spec = other.record.spec;
     if (status().record.spec.has_own_retention && !spec.has_own_retention)
       return fail(Errc::kRefused,
                   fmt::format("the source's mirror {} lacks --retention own, so it would delete "
@@ -544,9 +545,12 @@ class Promoter {
     if (!check) return fail(check.error(), "the source cannot follow this cluster");
     erase_remarks(*check, MirrorRemark::Kind::kNameTaken);
     // The final round copies it, unless the copying has ended. The comparison reports that.
-    if (const std::string removal = take_removal_of_access(*check);
-        !removal.empty() && status().record.was_promoted && is_whole())
-      warn("At the old source: " + removal);
+    if (const std::string removal = take_removal_of_access(*check); !removal.empty()) {
+      const auto level = format_level_of(task, here_.cluster(), here_.deadline());
+      may_remove_access_ = !level || *level < kDeliveryFormatLevel;
+      if (!may_remove_access_ && status().record.was_promoted && is_whole())
+        warn("At the old source: " + removal);
+    }
     if (const Result<> clear = refuse_obstacles(*check); !clear)
       return fail(clear.error(), "the source cannot follow this cluster");
     if (check->identity != result_.before.identity)
@@ -598,6 +602,14 @@ class Promoter {
     return {};
   }
 
+  /// Whether the source still has users or rules that only a comparison would have reported.
+  Result<bool> would_remove_access(Task& task) {
+    if (!may_remove_access_ || has_compared_) return false;
+    MirrorReply check =
+        TRY(check_mirror(task, source_->cluster(), reversed_.spec, here_.deadline()));
+    return !take_removal_of_access(check).empty();
+  }
+
   /// Until the last promotion the old source is the primary of some topics, so its mirror begins
   /// with the copying of users and rules suspended. A comparison refuses whatever that misses.
   Result<> add_reversed(Task& task, const TopicId& sealed) {
@@ -605,9 +617,15 @@ class Promoter {
     MirrorChange addition{.kind = MirrorChangeKind::kAdd, .mirror = reversed_};
     addition.topics.push_back({.id = sealed});
     addition.mirror.was_promoted = !is_last;
+    const bool spares_access = TRY(would_remove_access(task));
+    if (spares_access && !is_reversed_in_use_) addition.mirror.spec.copies_access = false;
     const MirrorReply there = TRY(source_->change(task, addition));
     if (!reversed_.spec.copies_access || there.mirrors.empty()) return {};
     const MirrorRecord& stored = there.mirrors.front().record;
+    if (spares_access && (!stored.spec.copies_access || stored.was_promoted)) {
+      warn("the reversed mirror copies no users and rules, because the source would lose some");
+      return {};
+    }
     if (!is_last && !stored.was_promoted)
       warn("the old source copies this cluster's users and rules from now on; change them here");
     if (!is_last || !stored.was_promoted) return {};
@@ -664,6 +682,8 @@ class Promoter {
   std::vector<MirrorDifference> differences_;  ///< Likewise.
   MirrorRecord reversed_;
   Standstill standstill_{options_.standstill, options_.source != nullptr, options_.accepted};
+  bool is_reversed_in_use_ = false;
+  bool may_remove_access_ = false;  ///< The source had more, and this cluster cannot compare.
   bool can_compare_ = true;
   bool has_compared_ = false;
   int32_t round_timeout_ms_ = 2000;

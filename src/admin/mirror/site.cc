@@ -62,7 +62,8 @@ Result<MirrorReply> MirrorSite::compare(Task& task, const std::string& mirror,
                           .is_final_round = is_final_round});
   if (reply || client::kafka_code(reply.error()) != protocol::ErrorCode::kInvalidRequest)
     return reply;
-  return fail(Errc::kUnsupported, "comparing the clusters needs Taffrail 0.6 or later");
+  return fail(Errc::kUnsupported,
+              "comparing the clusters needs Taffrail 0.6 or later on every node");
 }
 
 Result<std::vector<client::TopicView>> MirrorSite::list_topics(Task& task) const {

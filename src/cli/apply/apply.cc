@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "admin/format_level.h"
 #include "admin/survey.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
@@ -13,7 +14,6 @@
 #include "cli/schema/address.h"
 #include "cli/with_cluster.h"
 #include "client/admin/access_admin.h"
-#include "controller/configs/features.h"
 #include "schema/schema.h"
 
 namespace taffrail::cli {
@@ -64,9 +64,8 @@ Result<ExitCode> refuse_file(Task& task, Session& session, const Error& error) {
 Result<> await_format_level(Task& task, Target& at) {
   Runtime& runtime = at.session.runtime;
   for (const Instant give_up = runtime.now() + 5_s; runtime.now() < give_up;) {
-    const Instant deadline = at.session.deadline();
-    const auto connection = TRY(at.cluster.connect_any(task, deadline));
-    if (TRY(connection->feature_level(task, kFormatVersion, deadline)) >= kOperationsFormatLevel)
+    if (TRY(admin::format_level_of(task, at.cluster, at.session.deadline())) >=
+        kOperationsFormatLevel)
       break;
     TRY(runtime.sleep_for(task, 100_ms));
   }

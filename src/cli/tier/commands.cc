@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <set>
 
+#include "admin/format_level.h"
 #include "admin/tier/tiers.h"
 #include "base/text/numbers.h"
 #include "base/text/quantity.h"
@@ -303,6 +304,12 @@ Result<ExitCode> backup_verify(Task& task, Session& session, const BackupRestore
 Result<TierReply> run_bucket_restore(Task& task, Session& session, client::Cluster& cluster,
                                      const BackupRestore& o) {
   RestoreRecord what = TRY(choose_for_restore(task, session, cluster, o));
+  if (!what.topics.empty() || !what.prefix.empty())
+    if (const auto level = admin::format_level_of(task, cluster, session.deadline());
+        level && *level < kDeliveryFormatLevel)
+      TRY(session.out.note(task,
+                           "warning: a node runs a version before 0.6, so the restored topics may "
+                           "lack the rules that deny access to their originals"));
   if (o.skips_missing) {
     const TierReply verified = TRY(run_verification(task, session, cluster, what));
     TRY(print_tier_findings(task, session.out, verified));

@@ -165,9 +165,7 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kBackupIntervalConfig, kLong, "300000", "", true,
      "Interval between two backups in the bucket.", 10, 31'536'000'000},
     {kBackupRetentionConfig, kLong, "86400000", "", true,
-     "How long a backup is kept. It must be at least four times taffrail.backup.interval.ms, which "
-     "can be as low as 10.",
-     40},
+     "How long a backup is kept. It must be at least four times taffrail.backup.interval.ms.", 40},
     {"taffrail.balance", kBoolean, "true", "", true,
      "Whether the cluster spreads replicas and leaders over its brokers by itself."},
     {"taffrail.balance.disk.percent", kInt, "80", "", true,

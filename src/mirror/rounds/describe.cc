@@ -59,7 +59,6 @@ SiteDescription Round::describe_here(const std::optional<Names>& only) const {
   // Only a comparison that has read the source's setting has an opinion on it.
   SiteDescription site{.cluster = broker_.cluster_for_clients(),
                        .refused_topics = progress_.refused_topics,
-                       .has_positions = has_held_values_,
                        .first_schema_id = image().mirror_floors().schema_id,
                        .may_allow_without_rules = only_compares_ && security.allow_without_rules,
                        .enforces_rules = security.acls == security::AclMode::kEnforce};

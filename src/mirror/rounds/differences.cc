@@ -225,8 +225,6 @@ class SiteComparison {
       if (const auto& unknown = site->unknown_groups)
         return add(effect_of(*unknown), "offsets", "The groups {} cannot be read: {}.",
                    site == &here_ ? "here" : "of the source", unknown->why);
-    if (!here_.has_positions)
-      add(kWarns, "offsets", "Offsets are not compared while a node runs a version before 0.6.");
     static const Group kNone;
     for (const auto& [name, theirs] : source_.groups) {
       const auto ours = here_.groups.find(name);
@@ -252,8 +250,7 @@ class SiteComparison {
       if (topic.empty() || is_copied(topic))
         offer(effect_of(unknown), fmt::format("cannot be read from the source: {}.", unknown.why));
     const auto is_known = [&](const std::string& topic) {
-      return here_.has_positions && is_copied(topic) && !theirs.unknown.contains("") &&
-             !theirs.unknown.contains(topic);
+      return is_copied(topic) && !theirs.unknown.contains("") && !theirs.unknown.contains(topic);
     };
     for (const auto& [at, position] : theirs.positions) {
       if (promoted_.contains(at.topic) && has_stayed_behind(at, position.offset, ours))

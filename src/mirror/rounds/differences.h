@@ -57,7 +57,6 @@ struct SiteDescription {
   std::map<std::string, std::string> refused_topics = {};  ///< Here: why each cannot be created.
   std::map<std::string, Group> groups = {};
   std::optional<Unknown> unknown_groups = {};
-  bool has_positions = true;  ///< A node of version 0.5 does not report them.
   int32_t first_schema_id = 0;
   MirrorAccess access = {};
   std::optional<Unknown> unknown_access = {};

@@ -133,7 +133,6 @@ std::optional<std::vector<HeldOffset>> Round::ask_for_held_offsets(Task& task) {
           older.action = MirrorRequest::Action::kOlderOffsets;
           older.round = number_;
           reply = service_.ask(child, node, older);
-          if (reply.error == protocol::ErrorCode::kNone) has_held_values_ = false;
           for (const MirrorOffset& one : reply.offsets) reply.held.push_back({one, 1});
         }
         for (const MirrorPartition& answered : reply.partitions) awaited.erase(answered.key);

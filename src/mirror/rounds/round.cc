@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
+#include "controller/configs/features.h"
 
 namespace taffrail::mirror::rounds {
 namespace {
@@ -509,8 +510,9 @@ MirrorReply Round::run_final(Task& task, const MirrorRequest& request) {
   if (compares) {
     add_source_offsets(reply);
     reply.differences = std::move(differences);
-  } else if (reply.remarks.empty()) {
-    // The command of version 0.5 knows only obstacles.
+  } else if (reply.remarks.empty() &&
+             feature_level(image(), kFormatVersion) >= kDeliveryFormatLevel) {
+    // The command of version 0.5 knows only obstacles. Below that level, no command can accept one.
     for (const MirrorDifference& one : differences)
       if (one.effect != MirrorDifference::Effect::kWarns)
         reply.remarks.push_back({Kind::kBehind, one.subject(), -1, one.text});

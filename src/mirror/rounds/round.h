@@ -186,7 +186,6 @@ class Round {
   Names paused_at_source_;
   Names hidden_;  ///< The stranded topics that the login may not describe.
   std::optional<std::vector<HeldOffset>> held_;
-  bool has_held_values_ = true;
   std::map<std::string, Copy> copies_;  ///< By the names at the source.
   Names configured_topics_;             ///< Those whose configs were read and are stored.
   ConfigMap raises_;                    ///< By topic, the values that the first sync() delayed.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "api/quorum.h"
+#include "controller/configs/features.h"
 #include "controller/configs/group_configs.h"
 #include "controller/tier/configs.h"
 #include "mirror/rounds/access.h"
@@ -171,6 +172,9 @@ Result<> Round::sync_topics(Task& task, const Listing& listing, const SourceConf
     // An excluded topic may have been deleted here since its name was chosen.
     if (copy != nullptr ? copy->mirror.source_id != source.id : !source.is_selected) continue;
     topic.configs = configs_to_set(mirror_, name, *values, copy);
+    // The cluster would refuse the whole change. The first round after its upgrade sets this limit.
+    if (feature_level(image(), kFormatVersion) < kDeliveryFormatLevel)
+      topic.configs.erase(std::string(kRecordBytesConfig));
     if (const auto text = remark_on_segments(topic.name, *values); text && copy && !is_final_)
       remark({Kind::kNotCopied, topic.name, -1, *text});
     if (copy != nullptr) delay_raise(*copy, topic.configs);

@@ -6,6 +6,7 @@
 
 #include "base/text/strings.h"
 #include "client/connection.h"
+#include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
 #include "controller/mirror/denials.h"
 #include "controller/mirror/filters.h"
@@ -208,6 +209,12 @@ Result<> Steps::try_creation(Task& task, const std::vector<MirrorTopic>& topics)
 }
 
 Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
+  // The leader of each new partition reads the manifest itself.
+  if (const Manifest& manifest = backup.manifest();
+      manifest.is_whole_elsewhere ||
+      std::ranges::any_of(manifest.partitions, &TierPartition::is_bundled))
+    if (auto why = why_delivery_level_is_missing(image(), "A restore of this backup"))
+      return fail(Errc::kInvalid, *std::move(why));
   const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
   if (topics.empty() && !record_.topics.empty()) return lacks_topic();
   TierReply reply{.backups = {backup.manifest().backup}, .restores = {record_}};

@@ -113,10 +113,11 @@ struct Desk {
 
 class MirrorMistakes : public testing::Test {
  protected:
-  explicit MirrorMistakes(bool is_super_user_at_east = false)
-      : made(is_super_user_at_east ? 1 : 0) {}
+  explicit MirrorMistakes(bool is_super_user_at_east = false, int16_t limit = INT16_MAX)
+      : made(is_super_user_at_east ? 1 : 0), format_limit(limit) {}
   sim::ClusterOptions next_site() {
     sim::ClusterOptions site{.brokers = 1, .config = {}, .shards = {1}};
+    site.config.format_limit = format_limit;
     site.config.security.acls = security::AclMode::kEnforce;
     site.config.security.allow_without_rules = true;
     if (++made >= 2) site.config.security.super_users = {"User:ANONYMOUS"};
@@ -130,6 +131,7 @@ class MirrorMistakes : public testing::Test {
   }
 
   int made;
+  int16_t format_limit;
   test::Sites sites{[this](sim::World&) { return next_site(); }, 1};
 };
 

@@ -10,7 +10,7 @@
 namespace taffrail::test {
 
 struct Sites {
-  /// Returns once both clusters serve at the newest format level.
+  /// Returns once both clusters serve at the newest format level that they admit to.
   explicit Sites(uint64_t seed = 1, const sim::ClusterOptions& options = {},
                  const sim::Knobs& knobs = {})
       : Sites([&](sim::World&) { return options; }, seed, knobs) {}
@@ -26,8 +26,8 @@ struct Sites {
       };
       const auto has_level = [site] {
         const Controller* newest = site->newest_controller();
-        return newest != nullptr &&
-               feature_level(newest->image(), kFormatVersion) == kFormatLevelMax;
+        return newest != nullptr && feature_level(newest->image(), kFormatVersion) ==
+                                        std::min(kFormatLevelMax, site->format_limit(0));
       };
       EXPECT_TRUE(site->await_serving(60_s));
       EXPECT_TRUE(world.run_until(has_level, 60_s));

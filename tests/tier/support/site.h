@@ -25,7 +25,7 @@ inline sim::ClusterOptions tiny_objects(uint32_t brokers = 3) {
 struct Site {
   using Body = std::function<void(Task&, client::Cluster&)>;
 
-  /// Returns once the cluster serves at the newest format level.
+  /// Returns once the cluster serves at the newest format level that it admits to.
   explicit Site(uint64_t seed = 1, const sim::ClusterOptions& options = tiny_objects(),
                 const sim::Knobs& knobs = {})
       : world(seed, knobs), store(world), cluster(world, equipped(options, "prod")) {
@@ -63,7 +63,8 @@ struct Site {
   void await_level(sim::SimCluster& of) {
     const auto has_level = [&of] {
       const Controller* newest = of.newest_controller();
-      return newest != nullptr && feature_level(newest->image(), kFormatVersion) == kFormatLevelMax;
+      return newest != nullptr && feature_level(newest->image(), kFormatVersion) ==
+                                      std::min(kFormatLevelMax, of.format_limit(0));
     };
     EXPECT_TRUE(of.await_serving(60_s));
     EXPECT_TRUE(world.run_until(has_level, 60_s));

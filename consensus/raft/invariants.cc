@@ -269,6 +269,12 @@ GroupChecker GroupChecker::before(LogIndex cut) const {
   return kept;
 }
 
+GroupChecker GroupChecker::anew() const {
+  GroupChecker kept;
+  kept.committed_earlier_ = std::max(committed(), committed_earlier_);
+  return kept;
+}
+
 // The last one that was committed up to there.
 const LogView::Membership* GroupChecker::membership_at(LogIndex index) const {
   const auto behind =

@@ -37,6 +37,8 @@ class GroupChecker {
  public:
   /// A new checker that knows only the committed entries before `cut`, because the rest are lost.
   GroupChecker before(LogIndex cut) const;
+  /// A checker that knows only how far earlier leaders have committed.
+  GroupChecker anew() const;
   /// The time of the calls that follow. It only dates the facts of violations.
   void set_time(Instant now) { now_ = now; }
   std::optional<Violation> check(std::span<const ReplicaView> replicas);

@@ -7,7 +7,7 @@ namespace taffrail::sim {
 
 void WhiteBox::Group::restart_checks(std::optional<LogIndex> cut) {
   // A second loss may follow before any replica shows the remaining entries as committed again.
-  checker = cut ? checker.before(*cut) : GroupChecker();
+  checker = cut ? checker.before(*cut) : checker.anew();
   if (!cut) return;
   std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
 }

@@ -8,7 +8,7 @@ Result<std::vector<Placed>> all_partitions(Task& task, client::Cluster& cluster,
   std::vector<Placed> all;
   for (const client::TopicView& topic : TRY(cluster.list_topics(task, deadline)))
     for (const auto& p : topic.partitions)
-      all.push_back({{topic.name, p.index}, p.replicas, p.leader});
+      all.push_back({{topic.name, p.index}, p.replicas, p.leader, p.leader_epoch < 0});
   return all;
 }
 

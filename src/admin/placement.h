@@ -15,6 +15,7 @@ struct Placed {
   client::TopicPartition at;
   std::vector<BrokerId> replicas;
   BrokerId leader = kNoBroker;
+  bool is_leader_guessed = false;  ///< The broker knows no leader, and names the first replica.
 };
 
 /// Includes internal topics. Errors: as Cluster::list_topics.

@@ -576,6 +576,22 @@ TEST(Decommission, NamesThePartitionsThatHaveNoLeader) {
   EXPECT_THAT(t.type({"cluster", "health"}).out, Not(HasSubstr("cannot finish")));
 }
 
+// After a restart of all brokers, none knows that the partition has had a leader.
+TEST(Health, ReportsAndElectsAPartitionWhoseLeaderIsOnlyGuessed) {
+  Terminal t(37, 3);
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "1"});
+  t.ok({"topic", "move", "t", "0", "3"});
+  t.world.run_for(5_s);
+  for (uint32_t i = 0; i < 3; ++i) t.world.power_cut(t.cluster.broker(i));
+  t.world.disk(t.cluster.broker(2)).image() = {};
+  for (uint32_t i = 0; i < 3; ++i) t.world.restart(t.cluster.broker(i));
+  t.world.run_for(30_s);
+  EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("topic elect t 0 --unclean"));
+  EXPECT_THAT(t.type({"topic", "elect", "--all", "--unclean"}).error, HasSubstr("new leader: 1"));
+  t.world.run_for(10_s);
+  t.ok({"produce", "t", "-v", "x"});
+}
+
 TEST(Health, ReplicasInDoubtAreOneLineBelowTheAbsentBroker) {
   Terminal t(35, 4);
   lose_leader_of_cached_topic(t);

@@ -77,7 +77,8 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
     if (!way.empty()) way += absent_brokers_of(p.replicas, presence);
     findings.bad(what, partition_name(topic, p), std::move(why), topic, std::move(way));
   };
-  const bool has_leader = has_live_leader(p);
+  // A broker that knows no leader names the first replica, without an epoch.
+  const bool has_leader = has_live_leader(p) && p.leader_epoch >= 0;
   std::vector<BrokerId> running;
   for (const BrokerId id : p.replicas)
     if (const auto* unready = readiness.find({topic, p.index}, id);

@@ -2,6 +2,7 @@
 // Method: west follows east's topic "t", and each test tries to strand one kind of thing.
 #include "client/admin/cluster_admin.h"
 #include "mirror/support/desk.h"
+#include "sim/kafka/aimed/node_strikes.h"
 
 namespace taffrail::admin {
 namespace {
@@ -39,6 +40,29 @@ TEST_F(MirrorLeftovers, ANamesakeIsReportedAndRefusesBeforeTheSeal) {
     options.accepted = {"records:u"};
     EXPECT_THAT(d.promote(options), testing::StartsWith("okTopic u is not copied"));
     EXPECT_THAT(d.health(), testing::StartsWith("!Topic u"));
+  });
+}
+
+TEST_F(MirrorLeftovers, ARescueBeginsAtTheStartIfTheOldPrimaryHasReusedOffsets) {
+  const sim::NodeId east = sites.east.broker(0);
+  act([](Desk& d) { d.begin(); });
+  sim::DiskImage earlier =
+      sim::copy_of(sites.world.disk(east), sites.world.stream(sim::StreamKind::kWorkload));
+  act([](Desk& d) {
+    d.write();
+    d.pass_rounds();
+    EXPECT_THAT(d.force(), testing::StartsWith("ok"));
+  });
+  sites.world.power_cut(east);
+  sites.world.disk(east).image() = std::move(earlier);
+  sites.world.restart(east);
+  ASSERT_TRUE(sites.east.await_serving(60_s));
+  act([](Desk& d) {
+    d.write();
+    d.write();
+    const Rejoin done = rejoin_mirror(d.task, d.east, {"west", "west"}, d.soon()).value();
+    EXPECT_EQ(done.topics.at(0).rescue_from, MirrorFrom::kStart);
+    EXPECT_THAT(done.topics.at(0).why_not, HasSubstr("other records than its copy"));
   });
 }
 

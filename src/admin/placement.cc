@@ -4,11 +4,16 @@
 
 namespace taffrail::admin {
 
+bool has_live_leader(const client::PartitionView& p) {
+  return p.leader != kNoBroker && p.leader_epoch >= 0 &&
+         std::ranges::count(p.offline, p.leader) == 0;
+}
+
 Result<std::vector<Placed>> all_partitions(Task& task, client::Cluster& cluster, Instant deadline) {
   std::vector<Placed> all;
   for (const client::TopicView& topic : TRY(cluster.list_topics(task, deadline)))
     for (const auto& p : topic.partitions)
-      all.push_back({{topic.name, p.index}, p.replicas, p.leader, p.leader_epoch < 0});
+      all.push_back({{topic.name, p.index}, p.replicas, p.leader, has_live_leader(p)});
   return all;
 }
 

@@ -11,11 +11,15 @@ namespace taffrail::admin {
 /// The pause between two queries of a cluster that is carrying out a change.
 inline constexpr Duration kProgressPause = 100_ms;
 
+/// A client that has run for some time remembers a leader that has since gone down. A broker that
+/// knows no leader names the first replica, without an epoch.
+bool has_live_leader(const client::PartitionView& p);
+
 struct Placed {
   client::TopicPartition at;
   std::vector<BrokerId> replicas;
   BrokerId leader = kNoBroker;
-  bool is_leader_guessed = false;  ///< The broker knows no leader, and names the first replica.
+  bool is_leader_live = false;
 };
 
 /// Includes internal topics. Errors: as Cluster::list_topics.

@@ -15,11 +15,6 @@ inline bool lists(const std::vector<BrokerId>& brokers, BrokerId id) {
   return std::ranges::count(brokers, id) > 0;
 }
 
-/// A client that has run for some time remembers a leader that has since gone down.
-inline bool has_live_leader(const client::PartitionView& p) {
-  return p.leader != kNoBroker && !lists(p.offline, p.leader);
-}
-
 /// The partitions that cannot move off a broker.
 struct StuckPartitions {
   int64_t count = 0;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "admin/health/checks.h"
+#include "admin/placement.h"
 #include "admin/retiring.h"
 #include "admin/words.h"
 #include "base/printable.h"
@@ -77,8 +78,7 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
     if (!way.empty()) way += absent_brokers_of(p.replicas, presence);
     findings.bad(what, partition_name(topic, p), std::move(why), topic, std::move(way));
   };
-  // A broker that knows no leader names the first replica, without an epoch.
-  const bool has_leader = has_live_leader(p) && p.leader_epoch >= 0;
+  const bool has_leader = has_live_leader(p);
   std::vector<BrokerId> running;
   for (const BrokerId id : p.replicas)
     if (const auto* unready = readiness.find({topic, p.index}, id);

@@ -99,9 +99,7 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
   ExitCode status = ExitCode::kOk;
   if (unclean) await_starting_brokers(task, cluster, deadline);
   for (const Placed& p : TRY(admin::all_partitions(task, cluster, deadline))) {
-    if (unclean ? p.leader != kNoBroker && !p.is_leader_guessed
-                : p.replicas.empty() || p.leader == p.replicas.front())
-      continue;
+    if (unclean ? p.is_leader_live : p.replicas.empty() || p.leader == p.replicas.front()) continue;
     const Instant until = session.deadline();
     const Result<> done = unclean ? elect_and_report_loss(task, session, elections, p.at, until)
                                   : elect_after_jobs(task, session, cluster, p.at);

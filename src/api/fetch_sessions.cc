@@ -238,8 +238,6 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
 }
 
 int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now) {
-  for (auto next = sessions_.begin(); next != sessions_.end();)
-    if (const auto& [id, session] = *next++; now - session.used >= kAbandonedAfter) end(auto(id));
   const size_t partitions = partitions_in(request);
   if (partitions == 0 || !fits_session(request) || !make_space(now, 1, partitions)) return 0;
   int32_t id = 0;
@@ -254,6 +252,8 @@ int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now
 }
 
 bool FetchSessions::make_space(Instant now, size_t sessions, size_t partitions) {
+  for (auto next = sessions_.begin(); sessions > 0 && next != sessions_.end();)
+    if (const auto& [id, session] = *next++; now - session.used >= kAbandonedAfter) end(auto(id));
   while (sessions_.size() + sessions > limits_.sessions ||
          partition_count_ + partitions > limits_.partitions) {
     const auto oldest =

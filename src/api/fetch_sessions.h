@@ -133,7 +133,8 @@ class FetchSessions {
   void unwatch(int32_t id, Session& session);
   void end(int32_t id);
   int32_t open(const protocol::FetchRequest& request, bool by_id, Instant now);
-  /// Ends idle sessions until so many more sessions and partitions fit.
+  /// Ends idle sessions until so many more sessions and partitions fit. A new session also ends
+  /// all abandoned ones.
   bool make_space(Instant now, size_t sessions, size_t partitions);
   void forget(Session& session, const Key& key);
   void ask_for(Session& session, const protocol::FetchRequest& request);

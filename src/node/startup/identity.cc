@@ -55,6 +55,13 @@ Result<> check_format(std::string_view first, std::string_view all) {
 
 }  // namespace
 
+std::vector<ReplicaId> NodeIdentity::founders() const {
+  std::vector<ReplicaId> replicas;
+  replicas.reserve(voters.size());
+  for (const FoundingVoter& voter : voters) replicas.push_back(voter.replica);
+  return replicas;
+}
+
 std::string NodeIdentity::encode() const {
   std::string out = fmt::format("{}\nnode {}\ndisk {}\ncluster {}\n",
                                 left              ? kLeftLine

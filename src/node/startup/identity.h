@@ -41,6 +41,8 @@ struct NodeIdentity {
   bool operator==(const NodeIdentity&) const = default;
 
   std::string id_for_clients() const { return alias.empty() ? cluster.text() : alias; }
+  /// The replicas of `voters`.
+  std::vector<ReplicaId> founders() const;
 
   std::string encode() const;
   /// Errors: kCorrupt, kUnsupported (a newer format); the message says what to do.

@@ -12,7 +12,7 @@ Result<> check_lone_founder(Task& task, Runtime& runtime, const NodeConfig& conf
                             const ForeignBrokers& callers) {
   if (!metadata.promise().hard_state_doubtful() || config.unclean) return {};
   Configuration members;
-  for (const FoundingVoter& voter : identity.voters) members.voters.push_back(voter.replica);
+  members.voters = identity.founders();
   if (!metadata.configs().empty())
     members = TRY(decode_configuration(metadata.configs().back().payload));
   // Other voters are polled, and name the later ones.

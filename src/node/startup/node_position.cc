@@ -148,10 +148,7 @@ bool Node::State::on_position_seen(BrokerId by, const SeenPosition& seen) {
 bool Node::State::is_fork() {
   const Log* log = shard_.store()->find_log(kMetadataPartition);
   if (log == nullptr) return false;
-  std::vector<ReplicaId> founders;
-  founders.reserve(identity_.voters.size());
-  for (const FoundingVoter& voter : identity_.voters) founders.push_back(voter.replica);
-  const auto members = members_if_sole_voter(*log, identity_.replica, std::move(founders));
+  const auto members = members_if_sole_voter(*log, identity_.replica, identity_.founders());
   return members && (members->learners.empty() || log->quarantined_at() ||
                      (controller_ != nullptr && controller_->is_leader()));
 }

@@ -303,9 +303,8 @@ Result<> Node::State::start_group_zero(Task& task) {
                                known_cluster_ ? Store::Past::kPossible : Store::Past::kNone));
   TRY(check_lone_founder(task, runtime_, config_, identity_, *log, foreign_));
   Configuration voters;
-  for (const FoundingVoter& v : identity_.voters) voters.voters.push_back(v.replica);
+  voters.voters = sorted_replicas(identity_.founders());
   follow_addresses();
-  voters.voters = sorted_replicas(std::move(voters.voters));
   const ControllerOptions controller{.default_partitions = config_.default_partitions,
                                      .default_replicas = config_.default_replication_factor,
                                      .pack_small_topics = config_.pack_small_topics,

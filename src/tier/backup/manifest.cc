@@ -109,6 +109,11 @@ Result<Manifest> fetch_manifest(Task& task, s3::Bucket& bucket, const std::strin
   return read;
 }
 
+uint8_t format_bits(const Manifest& manifest) {
+  const bool has_parts = std::ranges::any_of(manifest.partitions, &TierPartition::is_bundled);
+  return (manifest.is_whole_elsewhere ? kWholeElsewhereBit : 0) | (has_parts ? kBundledBit : 0);
+}
+
 }  // namespace
 
 Result<std::vector<const TierTopic*>> choose_topics(const Manifest& manifest,
@@ -178,6 +183,8 @@ void leave_out_purged(Manifest& manifest, const std::vector<std::string>& purged
   }
 }
 
+bool has_first_format(const Manifest& manifest) { return format_bits(manifest) == 0; }
+
 Slice encode_manifest(const Manifest& manifest) {
   ByteWriter out;
   ByteWriter section;
@@ -188,13 +195,12 @@ Slice encode_manifest(const Manifest& manifest) {
     section.clear();
   };
   out.u32(kManifestMagic);
-  const bool has_parts = std::ranges::any_of(manifest.partitions, &TierPartition::is_bundled);
-  section.u8(kManifestFormat + (manifest.is_whole_elsewhere ? kWholeElsewhereBit : 0) +
-             (has_parts ? kBundledBit : 0));
+  const uint8_t bits = format_bits(manifest);
+  section.u8(kManifestFormat + bits);
   kBackupRecordFields(manifest.backup, walk);
   end_section();
   kManifestFields(manifest, walk);
-  if (has_parts)
+  if ((bits & kBundledBit) != 0)
     for (const TierPartition& one : manifest.partitions) kBundlePartFields(one.part, walk);
   end_section();
   return Slice(out.view());

@@ -30,6 +30,9 @@ struct Manifest {
   }
 };
 
+/// Whether a broker of version 0.5 can decode it.
+bool has_first_format(const Manifest& manifest);
+
 /// The users' topics that `pattern` names or matches; all for an empty one. Errors: kInvalid.
 Result<std::vector<const TierTopic*>> choose_topics(const Manifest& manifest,
                                                     const std::string& pattern);

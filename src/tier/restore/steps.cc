@@ -210,9 +210,7 @@ Result<> Steps::try_creation(Task& task, const std::vector<MirrorTopic>& topics)
 
 Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
   // The leader of each new partition reads the manifest itself.
-  if (const Manifest& manifest = backup.manifest();
-      manifest.is_whole_elsewhere ||
-      std::ranges::any_of(manifest.partitions, &TierPartition::is_bundled))
+  if (!has_first_format(backup.manifest()))
     if (auto why = why_delivery_level_is_missing(image(), "A restore of this backup"))
       return fail(Errc::kInvalid, *std::move(why));
   const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));

@@ -102,14 +102,14 @@ constexpr Metric kMirrorLag{
     "also grows while the source is unreachable, and while a partition is paused or stopped."};
 constexpr Metric kMirrorRound{"taffrail_mirror_round_age_seconds", "gauge", "mirror",
                               "Age of the group offsets that a mirror last copied. The leader of "
-                              "the metadata reports it after copying them once."};
+                              "the metadata reports it once it has copied any."};
 constexpr Metric kMirrorBytes{"taffrail_mirror_copied_bytes_total", "counter", "mirror",
                               "Bytes of records that this broker has fetched for a mirror."};
 constexpr Metric kTierUploaded{"taffrail_tier_uploaded_bytes_total", "counter", "",
                                "Bytes that this broker has uploaded to the bucket."};
 constexpr Metric kTierRead{"taffrail_tier_read_bytes_total", "counter", "",
                            "Bytes of records that this broker has read from buckets, for clients, "
-                           "verification and the copying of restored history."};
+                           "verification and restores."};
 constexpr Metric kTierFailed{"taffrail_tier_failed_requests_total", "counter", "",
                              "Number of requests to the bucket that have failed."};
 constexpr Metric kTierRemoved{"taffrail_tier_removed_objects_total", "counter", "",
@@ -122,18 +122,17 @@ constexpr Metric kTierWaiting{
     "Bytes of the partitions led by this broker that are not uploaded yet."};
 constexpr Metric kTierBehind{"taffrail_tier_partitions_behind", "gauge", "",
                              "Number of partitions led by this broker whose uploads are overdue."};
-constexpr Metric kTierDamaged{
-    "taffrail_tier_damaged_objects", "gauge", "",
-    "Number of needed objects that this broker has found damaged or missing."};
+constexpr Metric kTierDamaged{"taffrail_tier_damaged_objects", "gauge", "",
+                              "Number of objects in the bucket that are still needed, but that "
+                              "this broker has found damaged or missing."};
 constexpr Metric kTierUnreachable{"taffrail_tier_bucket_unreachable", "gauge", "",
                                   "1 while this node cannot use the bucket."};
-constexpr Metric kTierShared{
-    "taffrail_tier_bucket_shared", "gauge", "",
-    "1 while this cluster's archive in the bucket holds backups that another cluster wrote. "
-    "The leader of the metadata reports it."};
+constexpr Metric kTierShared{"taffrail_tier_bucket_shared", "gauge", "",
+                             "1 while this cluster's folder in the bucket holds backups that "
+                             "another cluster wrote. The leader of the metadata reports it."};
 constexpr Metric kBackupAge{
     "taffrail_backup_age_seconds", "gauge", "",
-    "Age of the newest whole backup. The leader of the metadata reports it."};
+    "Age of the newest backup that is not partial. The leader of the metadata reports it."};
 constexpr Metric kBackupHold{"taffrail_backup_hold_seconds", "gauge", "",
                              "Time for which the last backup delayed the commits of transactions."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
@@ -157,11 +156,10 @@ constexpr Metric kLanes{"taffrail_lanes", "gauge", "state",
                         "to other brokers. The state is up or down. While a lane is down, its "
                         "messages use the main connection between the two brokers."};
 constexpr Metric kLaneBreaks{"taffrail_lane_breaks_total", "counter", "",
-                             "Number of times that a thread's replication connection (lane) broke "
-                             "while the main connection to the same broker stayed up."};
-constexpr Metric kLaneBytes{
-    "taffrail_lane_sent_bytes_total", "counter", "",
-    "Bytes that this broker has sent on its threads' replication connections (lanes)."};
+                             "Number of times that a lane (see taffrail_lanes) broke while the "
+                             "main connection to the same broker stayed up."};
+constexpr Metric kLaneBytes{"taffrail_lane_sent_bytes_total", "counter", "",
+                            "Bytes that this broker has sent on lanes (see taffrail_lanes)."};
 constexpr Metric kDamagedMessages{
     "taffrail_damaged_messages_total", "counter", "",
     "Number of messages from other nodes whose checksum did not match."};

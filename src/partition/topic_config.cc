@@ -64,7 +64,7 @@ constexpr std::array kKeys = {
                    "Whether share groups may write dead letters to this topic."},
     TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", true,
                    "Maximum time that the topic's deleted logs stay in the trash, from which they "
-                   "can be undeleted. The default is ignored unless you set it explicitly.",
+                   "can be undeleted. It applies only if you set it.",
                    0},
     TopicConfigKey{"flush.messages", kLong, kLongMaxText, "log.flush.interval.messages", false,
                    "Records between two syncs; every record is synced at once regardless.", 1},
@@ -117,15 +117,15 @@ constexpr std::array kKeys = {
                    1},
     TopicConfigKey{"preallocate", kBoolean, "false", "log.preallocate", false,
                    "Whether a segment's file is allocated when it is created."},
-    TopicConfigKey{"remote.copy.lag.bytes", kLong, "-1", "log.remote.copy.lag.bytes", true,
-                   "With tiered storage, a segment is uploaded once this many bytes follow it. "
-                   "remote.copy.lag.ms or a backup can start the upload earlier. -1 means "
-                   "local.retention.bytes.",
-                   -1},
+    TopicConfigKey{
+        "remote.copy.lag.bytes", kLong, "-1", "log.remote.copy.lag.bytes", true,
+        "With tiered storage, a segment is uploaded once this many newer bytes follow it, unless "
+        "remote.copy.lag.ms or a backup uploads it earlier. -1 means local.retention.bytes.",
+        -1},
     TopicConfigKey{
         "remote.copy.lag.ms", kLong, "0", "log.remote.copy.lag.ms", true,
-        "With tiered storage, a segment is uploaded once it is this old. remote.copy.lag.bytes or "
-        "a backup can start the upload earlier. -1 means local.retention.ms.",
+        "With tiered storage, a segment is uploaded once it is this old, unless "
+        "remote.copy.lag.bytes or a backup uploads it earlier. -1 means local.retention.ms.",
         -1},
     TopicConfigKey{
         "remote.log.copy.disable", kBoolean, "false", "", true,

@@ -267,8 +267,8 @@ std::vector<NodeSetting> mirror_settings() {
        "text",
        "",
        "",
-       "The directory with a client configuration NAME.properties for each source of a mirror, and "
-       "a file NAME.toml for each bucket of `backup restore --from`. Every node needs the files, "
+       "The directory of the files that say how to reach each mirror's source (NAME.properties) "
+       "and each bucket of `backup restore --from` (NAME.toml). Every node needs the files, "
        "including separate controllers.",
        {},
        [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
@@ -300,7 +300,8 @@ std::vector<NodeSetting> all_setting_rows() {
                                  "Later starts keep that number unless you set another.")),
       number({"node.poll_us"}, -1, 10'000, FIELD(poll_us),
              "How long a shard polls for work before it sleeps. Polling lowers latency but uses "
-             "CPU time. -1 means 50, or 0 on a node with a CPU quota or fewer than four cores.",
+             "CPU time. With -1, it polls for 50 microseconds, but not at all under a CPU quota or "
+             "with fewer than four cores.",
              "us"),
       flag({"node.hand_over", "controlled.shutdown.enable", ConfigType::kBoolean},
            FIELD(hand_over_at_stop),
@@ -371,8 +372,8 @@ std::vector<NodeSetting> all_setting_rows() {
              "Number of partitions with which __consumer_offsets is created."),
       number({"groups.replicas", "offsets.topic.replication.factor", ConfigType::kShort}, 1, 1000,
              FIELD(groups.offsets_replicas),
-             "Number of replicas with which __consumer_offsets is created. A small cluster uses "
-             "fewer, but a cluster of three or more brokers uses at least three."),
+             "Number of replicas with which __consumer_offsets is created. A smaller cluster uses "
+             "one for each broker. With three or more brokers, the minimum is three."),
       size_bytes({"groups.segment_bytes", "offsets.topic.segment.bytes", ConfigType::kInt}, 1 << 20,
                  INT32_MAX, FIELD(offsets_segment_bytes),
                  "The segment.bytes with which __consumer_offsets is created."),
@@ -425,8 +426,8 @@ std::vector<NodeSetting> all_setting_rows() {
       number(
           {"transactions.replicas", "transaction.state.log.replication.factor", ConfigType::kShort},
           1, 1000, FIELD(transactions.replicas),
-          "Number of replicas with which __transaction_state is created. A small cluster uses "
-          "fewer, but a cluster of three or more brokers uses at least three."),
+          "Number of replicas with which __transaction_state is created. It is adjusted like "
+          "groups.replicas."),
       number({"transactions.min_in_sync", "transaction.state.log.min.isr"}, 0, 1000,
              FIELD(transactions_min_in_sync),
              "The min.insync.replicas with which __transaction_state is created. 0 uses the "
@@ -468,15 +469,15 @@ std::vector<NodeSetting> all_setting_rows() {
           "Memory for the key maps of compaction, divided equally among the shards. With more than "
           "one shard the default is 128 MiB."),
       size_bytes({"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
-                 "How many committed bytes a partition collects in the write-ahead log before it "
-                 "moves them to its segment. For batches that bypass that log "
+                 "How many committed bytes a partition collects in the write-ahead log before "
+                 "moving them to its segment. For batches that bypass the write-ahead log "
                  "(storage.write_once), the threshold is 32 times higher."),
       flag({"storage.write_once"}, FIELD(storage.write_once),
            "Whether large batches go straight to data files, instead of through the write-ahead "
            "log."),
       flag({"storage.sendfile"}, FIELD(storage.sendfile),
-           "Whether lagging consumers are served from the page cache without a copy (sendfile). If "
-           "false, the broker verifies the checksums of everything it reads."),
+           "Whether lagging consumers are served from the page cache with sendfile. The broker "
+           "then verifies checksums once a minute, instead of at every read."),
       time_ms(
           {"storage.scrub_ms"}, FIELD(scrub_round),
           "Time within which the background scrub reads and verifies every stored record once."),

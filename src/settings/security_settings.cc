@@ -145,9 +145,9 @@ NodeSetting acl_mode() {
           "text",
           alternatives(modes),
           "",
-          "Whether access rules are enforced. With warn, a request that would be refused is logged "
-          "and carried out, but changes to users or rules are still refused. The default is "
-          "enforce if any listener uses logins or client certificates, and off if none does.",
+          "Whether ACLs are enforced: enforce, warn or off. With warn, a forbidden request is "
+          "logged and carried out, unless it changes users or ACLs. The default is enforce if any "
+          "listener uses logins or client certificates, and otherwise off.",
           {},
           [=](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             const auto found = std::ranges::find(modes, TRY(text_of_given(g)));
@@ -218,8 +218,8 @@ std::vector<NodeSetting> tls_settings(const FieldOf<security::TlsConfig>& of) {
 std::vector<NodeSetting> connection_settings() {
   return {
       one_text({"internal.secret_file", "internal.secret.file"}, FIELD_OF(security.secret_file),
-               "A file with the secret with which nodes authenticate each other and encrypt their "
-               "connections. It may hold a second secret, which is accepted too."),
+               "A file with the secret that authenticates nodes to each other and encrypts their "
+               "connections. During a rotation, it may hold a second accepted secret."),
       flag(
           {"internal.plaintext", "internal.plaintext"}, FIELD(security.internal_plaintext),
           "Whether nodes may connect to each other without authentication or encryption. Combine "
@@ -234,11 +234,10 @@ std::vector<NodeSetting> connection_settings() {
           {"listen.<NAME>.reauth_ms", "connections.max.reauth.ms"}, kExpiryMaxMs,
           FIELD_OF(listeners[name].security.reauth_max),
           "Time after which a client of this listener must log in again. 0 sets no limit."),
-      flag(
-          {"tls.self_check"}, FIELD(security.tls_self_check),
-          "Whether a new node compares its certificate with those of cluster.seeds, and refuses to "
-          "start if clients would reject it. Turn it off if clients do not verify certificates or "
-          "host names."),
+      flag({"tls.self_check"}, FIELD(security.tls_self_check),
+           "Whether a new node refuses to start if clients would reject its certificate, judging "
+           "by the certificates of cluster.seeds. Turn it off if clients do not verify "
+           "certificates or host names."),
       flag({"http.tls"}, FIELD(security.http_tls),
            "Whether the HTTP endpoint uses TLS, with the certificate of tls.certificate."),
   };
@@ -253,8 +252,8 @@ std::vector<NodeSetting> user_settings() {
            FIELD(security.allow_without_rules),
            "Whether everyone may use a resource that no access rule matches."),
       one_text({"security.users_file", "security.users.file"}, FIELD_OF(security.users_file),
-               "A file with a line NAME=PASSWORD for each user. These users can log in although "
-               "the cluster does not store them."),
+               "A file of further users, with a line NAME=PASSWORD for each. They are not stored "
+               "in the cluster's metadata."),
   };
 }
 
@@ -347,8 +346,8 @@ std::vector<NodeSetting> gateway_settings() {
           "Whether the gateway refuses every change from the console. Programs can still "
           "register schemas and write records."),
       plain({"gateway.memory_bytes"}, "bytes", "0, or at least 67108864", FIELD(gateway.memory),
-            "The gateway's memory budget. With 0, a gateway in its own container takes three "
-            "quarters of the memory, and any other gateway takes a quarter.",
+            "The gateway's memory budget. 0 means a quarter of the available memory, or three "
+            "quarters for a gateway in its own container.",
             [](ByteCount& into, const GivenSetting& given) -> Result<> {
               into = static_cast<ByteCount>(TRY(number_of(given, 0, INT64_MAX)));
               if (into > 0 && into < 64_MiB)
@@ -398,9 +397,9 @@ std::vector<NodeSetting> tier_settings() {
                {"file", "web-identity", "container", "instance"}),
       one_text({"tier.credentials_file"}, FIELD_OF(tier.credentials_file),
                "A file that sets aws_access_key_id, aws_secret_access_key and optionally "
-               "aws_session_token; a change takes effect within a minute. If tier.credentials is "
-               "web-identity or container, the file holds the token instead; for container it is "
-               "optional."),
+               "aws_session_token. A change takes effect within a minute. If tier.credentials is "
+               "web-identity or container, the file holds a token instead, which is optional for "
+               "container."),
       one_text({"tier.credentials_url"}, FIELD_OF(tier.credentials_url),
                "The address of the token service (web-identity), of the container's credentials "
                "(container), or of the metadata service (instance)."),

@@ -89,9 +89,8 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"group.streams.min.session.timeout.ms", kInt, "45000", "", true,
      "The lowest streams.session.timeout.ms that can be set for a group.", 1},
     {"leader.replication.throttled.rate", kLong, "9223372036854775807", "", true,
-     "Maximum bytes per second that this broker sends for throttled replicas and for the "
-     "balancer's moves. If it is not set, the balancer's moves get 100 MB a second.",
-     0, kLongMax},
+     "Like follower.replication.throttled.rate, but for the bytes that this broker sends.", 0,
+     kLongMax},
     {"log.cleaner.backoff.ms", kLong, "15000", "", true,
      "Interval between checks for logs to compact. If topics.retention_check_ms is shorter, that "
      "interval applies.",
@@ -190,7 +189,7 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "have lost metadata."},
     {"taffrail.retire", kString, "none", "", true,
      "What to move off this broker: leaders (set by `cluster drain`) or replicas (set by `cluster "
-     "decommission`). With the value replicas, the broker is unregistered once it is empty.",
+     "decommission`). A decommissioned broker is unregistered once it is empty.",
      INT64_MIN, kLongMax, "none,leaders,replicas"},
     {kSchemasBytesConfig, kLong, "268435456", "", true,
      "Maximum size of all stored schemas, which every gateway holds in memory.", 0, kLongMax},
@@ -199,8 +198,8 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kUserSchemasBytesConfig, kLong, "134217728", "", true,
      "Maximum size of the stored schemas that one user has registered.", 0, kLongMax},
     {kStrictConfig, kBoolean, "true", "", true,
-     "Whether brokers refuse clients that fail the checks added after Taffrail 0.4. If false, "
-     "brokers only warn."},
+     "Whether brokers enforce the security checks and connection limits that came with Taffrail "
+     "0.5. If false, brokers only warn."},
     {kTopicLimitsConfig, kString, "", "", true,
      "Limits on the partitions, replicas and configs of topics, such as "
      "partitions=..24,retention.ms=1h..30d. The config taffrail.topic.limits.PREFIX limits only "
@@ -274,15 +273,15 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "The wait before a failed record is delivered again. It doubles with each further failure.",
      0},
     {kCopiedTopicsConfig, kString, "", "", true,
-     "The topics whose records may be copied into dead letters, separated by commas. While copying "
-     "is on, dead letters from other topics are held back. Without this list, whoever turns "
-     "copying on needs Read on every topic."},
+     "The topics whose keys and values may be copied into dead letters, separated by commas. While "
+     "copy.record.enable is true, dead letters from other topics wait. Without this list, enabling "
+     "that config needs Read on every topic."},
     {"taffrail.share.delay.ms", kLong, "0", "", true,
      "Delay before a record's first delivery, counted from the timestamp of its batch.", 0,
      31'536'000'000},
     {"taffrail.share.delivery.count.limit", kInt, "5", "", true,
-     "Use instead of share.delivery.count.limit for a wider range. Only bounds that you set "
-     "explicitly (see below) narrow it.",
+     "Replaces share.delivery.count.limit, with a wider range. The bounds below apply to it only "
+     "if you set them.",
      1, 100},
     {kShareFilterConfig, kString, "", "", true,
      "The group skips records that do not match this filter: key=REGEX or header.NAME=REGEX, in "
@@ -302,8 +301,8 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "are finished.",
      INT64_MIN, kLongMax, "none,key"},
     {"taffrail.share.record.lock.duration.ms", kInt, "30000", "", true,
-     "Use instead of share.record.lock.duration.ms for a wider range. Only bounds that you set "
-     "explicitly (see below) narrow it.",
+     "Replaces share.record.lock.duration.ms, with a wider range. The bounds below apply to it "
+     "only if you set them.",
      1000, 43'200'000},
 });
 static_assert(std::ranges::is_sorted(kGroupKeys, {}, &TopicConfigKey::name));

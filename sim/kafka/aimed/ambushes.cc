@@ -430,9 +430,11 @@ void lay_put_back_alone(Ambush& a) {
 }
 
 // Gives up if another fault begins, and fails the run if `holds` does not within `timeouts`. A
-// start also waits two seconds for the seeds that are down.
+// start also waits two seconds for the seeds that are down, and syncs about thirty times in a row.
 void require(Ambush& a, std::string_view what, int timeouts, std::function<bool()> holds) {
-  const Duration limit = a.raft(a.leader)->options().election_timeout_max * timeouts + 3_s;
+  const auto& sync = a.stage.world.knobs().disk.sync;
+  const Duration limit = a.raft(a.leader)->options().election_timeout_max * timeouts + 3_s +
+                         (sync.base + sync.jitter) * 30;
   const auto check = [=, &a, due = std::optional<Instant>()]() mutable {
     const Instant now = a.stage.world.now();
     const auto others = [&](const Fault& f) { return f.id != a.fault.id && f.at <= now; };

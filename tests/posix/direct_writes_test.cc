@@ -14,6 +14,7 @@
 #include <array>
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <random>
 #include <thread>
 
@@ -148,6 +149,31 @@ TEST(DirectReads, ACachedCopyDoesNotHideAnUnreadableSector) {
     EXPECT_EQ(op.error, error == EINVAL ? 0 : error);
     EXPECT_EQ(as_text(ByteView(into).first(op.bytes)), error == EINVAL ? "cached" : "");
   }
+}
+
+// After a failed read, a sweep looks for the bad sector in smaller reads.
+TEST(DirectReads, ASweepAvoidsTheCacheOfAFileThatHasFailed) {
+  TestWorld world;
+  const std::string path = world.directory.path() + "/f";
+  if (!Fd(::open(path.c_str(), O_RDWR | O_CREAT | O_DIRECT | O_CLOEXEC, 0666)).valid())
+    GTEST_SKIP() << "this file system has no direct reads";
+  std::ofstream(path) << std::string(4096, 'x');
+  // The node's threads inherit the filter.
+  std::thread([&] {
+    tests::refuse_call(SYS_pread64, EIO, 4096);
+    world.run([](Task& task, Shard& shard) {
+      const auto file = *shard.runtime.disk().open(task, "f", OpenMode::kOpenOrCreate);
+      std::array<uint8_t, 4096> page{};
+      const MutableBytes sector = MutableBytes(page).first(512);
+      {
+        const Sweep sweep(task);
+        EXPECT_TRUE(file->read_at(task, 0, sector));
+        EXPECT_FALSE(file->read_at(task, 0, page));
+        EXPECT_FALSE(file->read_at(task, 0, sector));
+      }
+      EXPECT_TRUE(file->read_at(task, 0, sector)) << "clients may still use the cached copy";
+    });
+  }).join();
 }
 
 TEST(DirectWrites, WorkOnAMemoryFileSystem) {

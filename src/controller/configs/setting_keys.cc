@@ -274,8 +274,8 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      0},
     {kCopiedTopicsConfig, kString, "", "", true,
      "The topics whose keys and values may be copied into dead letters, separated by commas. While "
-     "copy.record.enable is true, dead letters from other topics wait. Without this list, enabling "
-     "that config needs Read on every topic."},
+     "copying is on, a dead letter from another topic is not written until you list that topic. "
+     "With an empty list, only a user who may read every topic can turn copying on."},
     {"taffrail.share.delay.ms", kLong, "0", "", true,
      "Delay before a record's first delivery, counted from the timestamp of its batch.", 0,
      31'536'000'000},

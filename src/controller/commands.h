@@ -75,6 +75,9 @@ struct RewindCommand {
   BrokerId broker;
   ClusterId generation;  ///< The one that a restore has begun; zero after a recovery.
 };
+/// A coordinator of transactions may be about to forget epochs that it has given out. Each
+/// transactional id gets a new producer id at its next InitProducerId. It needs format level 6.
+struct RenewProducersCommand {};
 /// AlterPartitionReassignments.
 struct MovePartitionsCommand {
   struct Partition {
@@ -215,7 +218,7 @@ using ControllerCommand = std::variant<
     DescribeQuorumCommand, UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
     AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand, AlterCredentialsCommand,
     CreateTokenCommand, ChangeTokenCommand, RemoveExpiredTokensCommand, BalanceCommand,
-    RewindCommand, LogOutCommand, MirrorCommand, ArchiveCommand>;
+    RewindCommand, LogOutCommand, MirrorCommand, ArchiveCommand, RenewProducersCommand>;
 /// Whether the command changes rules, users or tokens.
 bool changes_access(const ControllerCommand& command);
 

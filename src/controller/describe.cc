@@ -45,6 +45,7 @@ class RecordText {
     return fmt::format("allocate {} producer ids to n{}", r.count, r.broker.value);
   }
   std::string operator()(const Rewound& r) const {
+    if (!r.has_happened()) return fmt::format("renew producer ids below {}", r.first_producer_id);
     return fmt::format("continue after a rewind with revisions above {}", r.revision_base);
   }
   std::string operator()(const MovePartition& r) const {
@@ -172,7 +173,8 @@ std::string_view command_name(const ControllerCommand& command) {
                                                 "Rewind",
                                                 "LogOut",
                                                 "Mirror",
-                                                "Archive"};
+                                                "Archive",
+                                                "RenewProducers"};
   static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
   return kNames[command.index()];
 }

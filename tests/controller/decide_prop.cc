@@ -39,6 +39,7 @@ size_t items_of(const ControllerCommand& command) {
     size_t operator()(const ArchiveCommand&) const { return 1; }
     size_t operator()(const MirrorCommand&) const { return 1; }
     size_t operator()(const RewindCommand&) const { return 1; }
+    size_t operator()(const RenewProducersCommand&) const { return 1; }
   };
   return std::visit(Count{}, command);
 }

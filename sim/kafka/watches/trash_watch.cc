@@ -43,7 +43,7 @@ void TrashWatch::purge_strays_in_the_way(BrokerShard& shard, BrokerContext& brok
   for (const PartitionKey& key : shard.trash().strays()) {
     const PartitionRecord* record = image.find_partition(key);
     if (record == nullptr || std::ranges::none_of(record->replicas, needs_place) ||
-        (!early_.contains(key.topic) && image.rewound() == Rewound{}))
+        (!early_.contains(key.topic) && !image.rewound().has_happened()))
       continue;
     broker.run("operator/purge", [&broker, key](Task& task) {
       (void)serve_trash(task, broker, encode_trash_request({TrashRequest::Action::kPurge, key}));

@@ -7,6 +7,8 @@
 
 #include "api/common.h"
 #include "api/routing/pace.h"
+#include "base/internal_topics.h"
+#include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
 
 namespace taffrail::handlers {
@@ -94,6 +96,17 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
   return elected(key.partition, lost);
 }
 
+// I-T15: a coordinator that loses the end of its log would give out an epoch for a second time. A
+// partition would then take the new producer's batches for duplicates, and not store them.
+Result<> renew_producers(Task& task, BrokerContext& broker, Instant deadline) {
+  ClusterView& cluster = broker.controller();
+  if (feature_level(cluster.image(), kFormatVersion) < kDeliveryFormatLevel) return {};
+  if (cluster.leader() == kNoBroker) return fail(Errc::kUnavailable, "it has no leader");
+  TRY(cluster.submit(task, RenewProducersCommand{},
+                     std::min(deadline, broker.runtime().now() + kElectionTimeout)));
+  return {};
+}
+
 PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name, int32_t partition,
                       int8_t type, Instant deadline) {
   std::vector<BrokerId> replicas;
@@ -112,6 +125,11 @@ PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name
   if (type == kUnclean) {
     for (const ReplicaId& replica : record->everywhere())
       if (std::ranges::count(replicas, replica.node) == 0) replicas.push_back(replica.node);
+    if (name == kTransactionsTopic)
+      if (const Result<> renewed = renew_producers(task, broker, deadline); !renewed)
+        return refused(partition, ErrorCode::kEligibleLeadersNotAvailable,
+                       fmt::format("The cluster's metadata must record this election first: {}.",
+                                   renewed.error().text()));
     return elect_unclean(task, broker, key, replicas, deadline);
   }
   if (leader == preferred)

@@ -80,8 +80,8 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
   for (const auto& wanted : command.topics) ++mentions[wanted.name];
 
   const bool has_terms = feature_level(image, kFormatVersion) >= kOperationsFormatLevel;
-  const bool may_have_lost =
-      image.rewound() != Rewound{} || context.owes_rewind || find_registered_loss(image) != nullptr;
+  const bool may_have_lost = image.rewound().has_happened() || context.owes_rewind ||
+                             find_registered_loss(image) != nullptr;
   Decision out;
   BrokerLoads loads;
   TopicLimits limits(image, context.static_configs);

@@ -55,6 +55,16 @@ Decision decide_rewind(const ClusterImage& image, const RewindCommand& command,
   return out;
 }
 
+Decision decide_renew_producers(const ClusterImage& image, const RenewProducersCommand&,
+                                const DecisionContext&) {
+  Decision out;
+  out.reply.items.emplace_back();
+  Rewound record = image.rewound();
+  record.first_producer_id = image.next_producer_id();
+  if (record != image.rewound()) out.records.push_back(std::move(record));
+  return out;
+}
+
 }  // namespace
 
 bool ClusterImage::apply_one(const Rewound& record, LogIndex) {
@@ -69,6 +79,7 @@ void add_rewind(CommandTable& table) {
     walk("broker", self.broker);
     walk("generation", self.generation);
   });
+  table.command<RenewProducersCommand>(65, decide_renew_producers, [](auto&, auto&) {});
   table.record<Rewound>(34, 7, [](auto& self, auto& walk) {
     walk("revision_base", self.revision_base);
     walk("first_producer_id", self.first_producer_id);

@@ -221,6 +221,8 @@ struct Rewound {
   std::vector<BrokerId> restored = {};  ///< The brokers that have entered it from a backup.
   int64_t first_restored_id = 0;        ///< Lower producer ids were given out before that restore.
   bool operator==(const Rewound&) const = default;
+  /// False if only `first_producer_id` was raised, by RenewProducersCommand.
+  bool has_happened() const { return revision_base != 0; }
 };
 /// Changes or reorders a partition's replicas. The old ones stay until the move is done.
 struct MovePartition {

@@ -321,7 +321,7 @@ void Node::State::show_pause() {
       "retention, compaction and expiry delete nothing, because {}{}: {}check the retention of "
       "all topics, and run `taffrail cluster config --default {}`",
       is_paused ? "an operator has paused them, or " : "",
-      is_paused && controller_->image().rewound() == Rewound{} &&
+      is_paused && !controller_->image().rewound().has_happened() &&
               !has_unconfirmed_loss(controller_->image())
           ? "an upgrade has replaced all brokers, whose files may have kept more"
           : "a restore or a recovery may have undone changes of configs",

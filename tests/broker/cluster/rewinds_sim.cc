@@ -102,6 +102,17 @@ TEST(Rewinds, ALaterLossDoesNotEndTheProducersOfARestoredCluster) {
   EXPECT_LE(c.image.rewound().first_restored_id, after);
 }
 
+TEST(Rewinds, RenewingProducersIsNoRewind) {
+  RewoundImage c;
+  const int64_t given = c.run(AllocateProducerIdsCommand{BrokerId(1)}).first_producer_id;
+  c.run(RenewProducersCommand{});
+  c.image = ClusterImage::decode(c.image.encode().view()).value();
+  EXPECT_EQ(c.image.rewound().first_producer_id, given + kProducerIdBlock);
+  EXPECT_FALSE(c.image.rewound().has_happened());
+  EXPECT_FALSE(is_retention_paused(c.image));
+  EXPECT_TRUE(decide(c.image, RenewProducersCommand{}, c.context).records.empty());
+}
+
 TEST(Rewinds, QueuesObeyACoordinatorWhoseDisksWereAllReplaced) {
   const queue::Change old{.kind = queue::Change::Kind::kDrop,
                           .group = "g",

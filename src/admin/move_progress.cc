@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "admin/retiring.h"
+#include "admin/placement.h"
 #include "admin/survey.h"
 
 namespace taffrail::admin {

@@ -5,8 +5,7 @@
 namespace taffrail::admin {
 
 bool has_live_leader(const client::PartitionView& p) {
-  return p.leader != kNoBroker && p.leader_epoch >= 0 &&
-         std::ranges::count(p.offline, p.leader) == 0;
+  return p.leader != kNoBroker && p.leader_epoch >= 0 && !lists(p.offline, p.leader);
 }
 
 Result<std::vector<Placed>> all_partitions(Task& task, client::Cluster& cluster, Instant deadline) {

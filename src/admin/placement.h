@@ -1,12 +1,17 @@
 // Where the replicas and leaders of all partitions are, and waiting for that to change.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <vector>
 
 #include "client/metadata.h"
 
 namespace taffrail::admin {
+
+inline bool lists(const std::vector<BrokerId>& brokers, BrokerId id) {
+  return std::ranges::count(brokers, id) > 0;
+}
 
 /// The pause between two queries of a cluster that is carrying out a change.
 inline constexpr Duration kProgressPause = 100_ms;

@@ -2,7 +2,6 @@
 // (controller/configs/setting_keys.h), so they continue after these functions return.
 #pragma once
 
-#include <algorithm>
 #include <functional>
 #include <string>
 #include <vector>
@@ -10,10 +9,6 @@
 #include "client/admin/cluster_admin.h"
 
 namespace taffrail::admin {
-
-inline bool lists(const std::vector<BrokerId>& brokers, BrokerId id) {
-  return std::ranges::count(brokers, id) > 0;
-}
 
 /// The partitions that cannot move off a broker.
 struct StuckPartitions {

@@ -6,7 +6,6 @@
 
 #include "admin/health/checks.h"
 #include "admin/placement.h"
-#include "admin/retiring.h"
 #include "admin/words.h"
 #include "base/printable.h"
 #include "base/text/quantity.h"

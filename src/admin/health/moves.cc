@@ -5,6 +5,7 @@
 #include <map>
 
 #include "admin/health/checks.h"
+#include "admin/placement.h"
 #include "admin/retiring.h"
 #include "admin/words.h"
 #include "base/printable.h"

@@ -7,7 +7,7 @@
 
 #include "admin/health/presence.h"
 #include "admin/health/readiness.h"
-#include "admin/retiring.h"
+#include "admin/placement.h"
 #include "admin/words.h"
 #include "base/printable.h"
 #include "base/text/numbers.h"

@@ -59,6 +59,7 @@ constexpr LeastRate kLeastRates[] = {
     {"relay drills", 150},
     {"metadata joined from several logs", 1'500},
     {"undeletes around damage", 1'000},
+    {"epochs given out again", 1'000},
     {"undeletes refused for damage", 2'000},
     {"undeletes before a repair", 2'000},
     {"undeletes across a gap", 1'000},

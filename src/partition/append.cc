@@ -400,7 +400,7 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
     first_batches_.note(*sent, p_.runtime.now());
   // A topic that checks offsets joins no transaction, so that it gets no marker.
   if (transaction != nullptr && !p_.config.check_offsets && !refuse_all() && sent &&
-      p_.transactions.must_wait(*sent) && !p_.mirroring.refuse_write()) {
+      p_.transactions.must_wait(*sent) && !p_.mirroring.refuse_batch(*sent)) {
     incoming.make_pending();
     if (auto refused = p_.transactions.enqueue(
             {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},

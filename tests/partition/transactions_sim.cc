@@ -413,6 +413,45 @@ TEST(Transactional, APermissionOfVersion1IsVoidOnceAMarkerCame) {
   });
 }
 
+TEST(Transactional, ADuplicateIsAcknowledgedOnlyInTheTransactionOfItsOriginal) {
+  TransactionWorld w(27);
+  const uint32_t leader = *w.leader();
+  ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 0)).has_value());
+  Offset at;
+  EXPECT_FALSE(w.send(leader, transactional_batch(1, 0, 0), &at).has_value());
+  EXPECT_EQ(at, Offset(0));
+  EXPECT_EQ(w.coordinators.questions.back().transaction.version, 1) << "it only verifies";
+  for (const Joined& answer :
+       {Joined{JoinVerdict::kNotJoined, 0, Term(2)}, Joined{JoinVerdict::kJoined, 2, Term(2)}}) {
+    w.coordinators.at_once = answer;
+    const auto refused = w.send(leader, transactional_batch(1, 0, 0));
+    ASSERT_TRUE(refused.has_value());
+    EXPECT_EQ(refused->what, PartitionFault::kNoTransaction);
+  }
+}
+
+TEST(Transactional, BatchesBehindADuplicateAreRefusedOnlyIfItIsSentAgain) {
+  for (const JoinVerdict verdict : {JoinVerdict::kNotJoined, JoinVerdict::kNoCoordinator}) {
+    TransactionWorld w(28);
+    const uint32_t leader = *w.leader();
+    ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 0)).has_value());
+    w.coordinators.at_once.reset();
+    w.on(leader, [&](Task&, Runtime&) {
+      const TransactionRef named{.id = "tx"};
+      const auto begin = [&](int32_t sequence) {
+        return std::get<std::shared_ptr<PendingAppend>>(w.replica(leader)->begin_append(
+            transactional_batch(1, 0, sequence), Acks::kAll, true, &named));
+      };
+      const auto duplicate = begin(0);
+      const auto next = begin(1);
+      w.coordinators.questions.back().done({verdict, 0, Term(1)});
+      ASSERT_TRUE(duplicate->result.has_value() && next->result.has_value());
+      EXPECT_FALSE(duplicate->result->has_value());
+      EXPECT_EQ(next->result->has_value(), verdict == JoinVerdict::kNotJoined);
+    });
+  }
+}
+
 TEST(Transactional, RetentionStopsWhereOneIsOpenAndDeleteRecordsDoesNot) {
   TransactionWorld w(24, {{"retention.bytes", "5000"}, {"segment.bytes", "1048576"}});
   const uint32_t leader = *w.leader();
@@ -475,7 +514,8 @@ TEST(Transactional, ABrokerAppendsItsOwnBatchesAfterJoining) {
     EXPECT_TRUE(p->append(batch, Acks::kAll, true).has_value());
     p->join(transaction, [&](std::optional<Fault> fault) { joined += fault ? 0 : 1; });
     EXPECT_EQ(joined, 2);
-    EXPECT_EQ(w.coordinators.questions.size(), 1u);
+    ASSERT_EQ(w.coordinators.questions.size(), 2u);
+    EXPECT_EQ(w.coordinators.questions[1].transaction.version, 1) << "the second only verifies";
   });
   EXPECT_EQ(w.mark(leader, mark_of(1, 1, true)), Marked::kWritten);
   EXPECT_EQ(w.stable(leader), Offset(2));

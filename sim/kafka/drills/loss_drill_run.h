@@ -1,4 +1,5 @@
-// One run of a loss drill. Its steps are in loss_drill_run.cc, and its cases in loss_drills.cc.
+// One run of a loss drill. Its steps are in loss_drill_run.cc, and its cases in loss_drills.cc
+// and lost_epoch.cc.
 #pragma once
 
 #include "client/consumer/consumer.h"
@@ -93,6 +94,10 @@ class LossDrillRun final : public ClientActivity {
   void undelete_before_repair();
   void lost_commit();
   void older_metadata();
+  void lost_epoch();
+  /// Damages the entries of `__transaction_state` from `first` on, and gives them up.
+  void lose_entries(const PartitionKey& key, LogIndex first, std::optional<uint32_t> absent);
+  void judge_offset(const std::string& group, std::optional<Offset> expected);
 
   const LossDrill drill_;
   std::map<std::string, uint64_t>& reached_;

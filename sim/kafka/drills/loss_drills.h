@@ -37,6 +37,8 @@ enum class LossDrill : uint8_t {
   kMixedTrash,
   /// Only a node that has fallen behind has an intact snapshot of the metadata.
   kOlderMetadata,
+  /// A coordinator of transactions loses the epochs of a producer that has left a transaction open.
+  kLostEpoch,
 };
 
 /// The bytes by which a commit marker is found in a file.

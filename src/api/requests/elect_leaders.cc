@@ -96,15 +96,18 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
   return elected(key.partition, lost);
 }
 
-// I-T15: a coordinator that loses the end of its log would give out an epoch for a second time. A
-// partition would then take the new producer's batches for duplicates, and not store them.
-Result<> renew_producers(Task& task, BrokerContext& broker, Instant deadline) {
+// Partitions refuse the epochs that a coordinator has forgotten and gives out again (I-T15). With
+// its old id, a producer would have to fail once for each of them.
+void renew_producers(Task& task, BrokerContext& broker) {
   ClusterView& cluster = broker.controller();
-  if (feature_level(cluster.image(), kFormatVersion) < kDeliveryFormatLevel) return {};
-  if (cluster.leader() == kNoBroker) return fail(Errc::kUnavailable, "it has no leader");
-  TRY(cluster.submit(task, RenewProducersCommand{},
-                     std::min(deadline, broker.runtime().now() + kElectionTimeout)));
-  return {};
+  if (feature_level(cluster.image(), kFormatVersion) < kDeliveryFormatLevel) return;
+  const auto renewed =
+      cluster.submit(task, RenewProducersCommand{}, broker.runtime().now() + kElectionTimeout);
+  if (renewed) return;
+  broker.runtime().log().warn("txn",
+                              "could not renew the producer ids after the unclean election: {}. "
+                              "Give a producer that keeps failing a new transactional id",
+                              renewed.error().text());
 }
 
 PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name, int32_t partition,
@@ -125,12 +128,12 @@ PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name
   if (type == kUnclean) {
     for (const ReplicaId& replica : record->everywhere())
       if (std::ranges::count(replicas, replica.node) == 0) replicas.push_back(replica.node);
-    if (name == kTransactionsTopic)
-      if (const Result<> renewed = renew_producers(task, broker, deadline); !renewed)
-        return refused(partition, ErrorCode::kEligibleLeadersNotAvailable,
-                       fmt::format("The cluster's metadata must record this election first: {}.",
-                                   renewed.error().text()));
-    return elect_unclean(task, broker, key, replicas, deadline);
+    PartitionResult result = elect_unclean(task, broker, key, replicas, deadline);
+    // An election that has timed out may still take effect.
+    const bool may_have_lost =
+        result.error_code == ErrorCode::kNone || result.error_code == ErrorCode::kRequestTimedOut;
+    if (may_have_lost && name == kTransactionsTopic) renew_producers(task, broker);
+    return result;
   }
   if (leader == preferred)
     return refused(partition, ErrorCode::kElectionNotNeeded,

@@ -26,14 +26,17 @@ void TransactionParticipant::JoiningItem::refuse(const Fault& fault) const {
   batch.finish(std::unexpected(fault));
 }
 
+// A permission that no batch has used may be that of the epoch's earlier owner.
 bool TransactionParticipant::must_wait(const BatchView& batch) const {
   return batch.is_transactional() && batch.has_producer() &&
-         (joining_.contains(batch.producer_id()) || has_to_join(batch));
+         (joining_.contains(batch.producer_id()) ||
+          has_to_ask(batch, is_under_way(batch.producer_id(), batch.producer_epoch())));
 }
 
 std::optional<Fault> TransactionParticipant::enqueue(TransactionRef transaction,
                                                      IncomingBatch batch) {
   CHECK(batch.pending != nullptr, "a queued batch has a place for its result");
+  CHECK(batch.view.has_value(), "a queued batch has been parsed");
   if (!p_.appender.has_space(joining_bytes_, batch.bytes.size()))
     return Fault{
         PartitionFault::kOverloaded,
@@ -58,15 +61,25 @@ void TransactionParticipant::join(const TransactionRef& transaction,
                       fmt::format("producer {} has the newer epoch {}", transaction.producer.value,
                                   state->epoch.value),
                       {}});
-  proceed({transaction, {}, std::move(then)});
+  ask_coordinator({transaction, {}, std::move(then)});
+}
+
+bool TransactionParticipant::is_under_way(ProducerId producer, ProducerEpoch epoch) const {
+  const ProducerState* state = p_.producers.find(producer);
+  return state != nullptr && state->has_open(epoch) && inherited_start(producer) == 0;
 }
 
 /// Whether this transaction may append: it already has, or its coordinator has allowed it.
 bool TransactionParticipant::takes_part(ProducerId producer, ProducerEpoch epoch) const {
-  const ProducerState* state = p_.producers.find(producer);
-  if (state != nullptr && state->has_open(epoch) && inherited_start(producer) == 0) return true;
+  if (is_under_way(producer, epoch)) return true;
   const auto permission = permitted_.find(producer);
   return permission != permitted_.end() && permission->second.epoch == epoch;
+}
+
+int64_t TransactionParticipant::known_start(ProducerId producer) const {
+  const auto permission = permitted_.find(producer);
+  return permission == permitted_.end() ? p_.producers.start_of(producer)
+                                        : permission->second.start;
 }
 
 int64_t TransactionParticipant::inherited_start(ProducerId producer) const {
@@ -77,12 +90,17 @@ int64_t TransactionParticipant::inherited_start(ProducerId producer) const {
 
 // A sequence error is reported without asking the coordinator. A corrupt batch does not reliably
 // name its producer.
-bool TransactionParticipant::has_to_join(const BatchView& batch) const {
+bool TransactionParticipant::has_to_ask(const BatchView& batch, bool is_permitted) const {
   using Kind = ProducerVerdict::Kind;
-  if (takes_part(batch.producer_id(), batch.producer_epoch())) return false;
   const Kind kind = p_.producers.check(batch).kind;
   // While its producer's last transaction is being ended here, the coordinator makes it wait.
-  return (kind == Kind::kAppend || kind == Kind::kOtherIsOpen) && batch.check_crc();
+  const bool joins = !is_permitted && (kind == Kind::kAppend || kind == Kind::kOtherIsOpen);
+  return (joins || kind == Kind::kDuplicate) && batch.check_crc();
+}
+
+bool TransactionParticipant::needs_confirmation(const JoiningItem& item) const {
+  if (item.then != nullptr) return is_under_way(item.transaction.producer, item.transaction.epoch);
+  return p_.producers.check(*item.batch.view).kind == ProducerVerdict::Kind::kDuplicate;
 }
 
 std::optional<Fault> TransactionParticipant::refuse(const BatchView& batch) const {
@@ -106,31 +124,36 @@ std::optional<Fault> TransactionParticipant::refuse(const BatchView& batch) cons
 
 void TransactionParticipant::proceed(JoiningItem item) {
   const TransactionRef& transaction = item.transaction;
-  if (joining_.contains(transaction.producer) ||
-      (item.then != nullptr && !takes_part(transaction.producer, transaction.epoch)))
-    return ask_coordinator(std::move(item));
+  const bool is_permitted = takes_part(transaction.producer, transaction.epoch);
+  const bool asks = item.then != nullptr ? !is_permitted || needs_confirmation(item)
+                                         : has_to_ask(*item.batch.view, is_permitted);
+  if (asks || joining_.contains(transaction.producer)) return ask_coordinator(std::move(item));
+  carry_out(std::move(item));
+}
+
+void TransactionParticipant::carry_out(JoiningItem item) {
   if (item.then != nullptr) return item.then(std::nullopt);
-  const Result<BatchView> batch = BatchView::parse(item.batch.bytes);
-  if (batch && has_to_join(*batch)) return ask_coordinator(std::move(item));
   if (auto done = p_.appender.append_in_turn(item.batch)) item.batch.finish(*std::move(done));
 }
 
 void TransactionParticipant::ask_coordinator(JoiningItem item) {
-  const TransactionRef asked = item.transaction;
+  TransactionRef asked = item.transaction;
   CHECK(coordinators_ != nullptr, "I-T4 a transaction is joined only where somebody will end it");
   Joining& queue = joining_[asked.producer];
   joining_bytes_ += item.size_bytes();
   queue.items.push_back(std::move(item));
   if (queue.items.size() > 1) return;
   const uint64_t question = queue.question = ++questions_;
+  queue.confirms = needs_confirmation(queue.items.front());
   p_.runtime.note(kNoteAskToJoin, [&](Note& note) {
-    note.says(
-            "asks the coordinator to add {} to the transaction of producer {} epoch {} (version "
-            "{})",
-            p_.key.text(), asked.producer.value, asked.epoch.value, asked.version)
+    note.says("asks the coordinator {} {} to the transaction of producer {} epoch {} (version {})",
+              queue.confirms ? "whether it has added" : "to add", p_.key.text(),
+              asked.producer.value, asked.epoch.value, asked.version)
         .about(subject::producer(asked.producer.value, asked.epoch.value, asked.epoch.value))
         .about(subject::transactional_id(asked.id));
   });
+  // A question of version 1 adds nothing.
+  if (queue.confirms) asked.version = 1;
   coordinators_->join(p_.key, p_.topic_name, asked,
                       [this, still = std::weak_ptr<char>(alive_), producer = asked.producer,
                        question](const Joined& answer) {
@@ -158,7 +181,7 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
     case JoinVerdict::kNoCoordinator:
       return fault(PartitionFault::kUnverified, "has no reachable coordinator");
   }
-  if (auto refused = p_.mirroring.refuse_write()) return refused;
+  if (auto refused = p_.mirroring.refuse_write(); refused && !asked.confirms) return refused;
   if (asked.is_void) return fault(PartitionFault::kUnverified, "has ended a transaction; retry");
   // With version 2 the epoch identifies the transaction. With version 1 a marker written meanwhile
   // may have ended the one we asked about.
@@ -166,6 +189,9 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
   if ((transaction.version < 2 && asked.overtaken) ||
       (state != nullptr && answer.coordinator < state->coordinator))
     return fault(PartitionFault::kUnverified, "ended a transaction during the verification; retry");
+  if (const int64_t start = known_start(transaction.producer);
+      asked.confirms && start != 0 && start != answer.start)
+    return fault(PartitionFault::kNoTransaction, "has an earlier transaction open here");
   return std::nullopt;
 }
 
@@ -217,7 +243,7 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
     joining_bytes_ -= item.size_bytes();
   }
   std::optional<Fault> fault = fault_of(asked, answer);
-  if (!fault) fault = begin(transaction, answer);
+  if (!fault && !asked.confirms) fault = begin(transaction, answer);
   p_.runtime.note(kNoteJoined, [&](Note& note) {
     if (fault)
       note.says("refuses {} waiting writes of producer {} epoch {} to {}: {}", asked.items.size(),
@@ -228,12 +254,20 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
     note.about(subject::producer(producer.value, transaction.epoch.value, transaction.epoch.value))
         .about(subject::transactional_id(transaction.id));
   });
+  // A late duplicate says nothing about the writes behind it. They are refused only with one that
+  // is sent again, because they could push its original out of the remembered batches.
+  const bool is_for_all = !asked.confirms || (fault && fault->what == PartitionFault::kUnverified);
+  if (!is_for_all) {
+    JoiningItem first = std::move(asked.items.front());
+    asked.items.pop_front();
+    fault ? first.refuse(*fault) : carry_out(std::move(first));
+  }
   for (JoiningItem& item : asked.items) {
     // An item from another epoch needs its own request.
-    if (!fault || item.transaction.epoch != transaction.epoch)
-      proceed(std::move(item));
-    else
+    if (fault && is_for_all && item.transaction.epoch == transaction.epoch)
       item.refuse(*fault);
+    else
+      proceed(std::move(item));
   }
 }
 

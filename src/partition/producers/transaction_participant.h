@@ -5,6 +5,11 @@
 // A log that loses a marker has that transaction open again, and it must not share the outcome of
 // its producer's next one. With version 1 both have the same epoch, so an entry before the first
 // batch names the transaction's start. A later leader compares that with the coordinator's.
+//
+// A coordinator that loses the end of its log gives out an epoch again, so id and epoch do not
+// prove that a write belongs to the transaction that is open here. Only a batch that continues the
+// sequence does, because a new owner of the epoch begins at 0. The coordinator is asked about any
+// other write: a duplicate, or a group's offsets (I-T15).
 #pragma once
 
 #include <deque>
@@ -57,6 +62,7 @@ class TransactionParticipant {
   struct Joining {
     std::deque<JoiningItem> items;  ///< The pending request is for the first item's transaction.
     uint64_t question = 0;
+    bool confirms = false;   ///< It asks whether the open transaction is still the producer's.
     bool overtaken = false;  ///< A marker of the producer was appended since the request.
     bool is_void = false;    ///< Its transaction has ended since, without a marker.
   };
@@ -79,14 +85,20 @@ class TransactionParticipant {
   };
 
   bool takes_part(ProducerId producer, ProducerEpoch epoch) const;
-  bool has_to_join(const BatchView& batch) const;
+  /// Whether the transaction is open here, and needs no permission to continue.
+  bool is_under_way(ProducerId producer, ProducerEpoch epoch) const;
+  bool has_to_ask(const BatchView& batch, bool is_permitted) const;
+  bool needs_confirmation(const JoiningItem& item) const;
   /// Appends or answers `item`, or queues it for its producer's coordinator.
   void proceed(JoiningItem item);
+  void carry_out(JoiningItem item);
   void ask_coordinator(JoiningItem item);
   void on_joined(ProducerId producer, uint64_t question, const Joined& answer);
   std::optional<Fault> fault_of(const Joining& asked, const Joined& answer) const;
   /// Prepares the log for the batches of a transaction that the coordinator has permitted.
   std::optional<Fault> begin(const TransactionRef& transaction, const Joined& answer);
+  /// The start of the producer's transaction here; 0 if it is unknown.
+  int64_t known_start(ProducerId producer) const;
   /// The start of an open transaction for which this leader has no permission; otherwise 0.
   int64_t inherited_start(ProducerId producer) const;
   bool would_commit_earlier_transaction(const TransactionMark& order) const;

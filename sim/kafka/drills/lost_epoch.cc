@@ -1,0 +1,107 @@
+// The loss drill in which a coordinator of transactions gives out an epoch for a second time.
+#include "base/internal_topics.h"
+#include "client/admin/group_admin.h"
+#include "sim/kafka/drills/loss_drill_run.h"
+#include "txn/records.h"
+
+namespace taffrail::sim {
+
+// The replicas go on by themselves, unless one of them stays away.
+void LossDrillRun::lose_entries(const PartitionKey& key, LogIndex first,
+                                std::optional<uint32_t> absent) {
+  const LogIndex last = last_entry(key);
+  std::vector<uint32_t> holders;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (cluster_.replica(i, key) != nullptr) holders.push_back(i);
+  for (const uint32_t i : holders) {
+    world_.kill(cluster_.broker(i));
+    for (LogIndex entry = last; entry >= first; entry = entry - 1)
+      damage(i, key, entry, Harm::kPayload);
+  }
+  for (const uint32_t i : holders)
+    if (i != absent) world_.restart(cluster_.broker(i));
+  world_.run_for(5_s);
+  if (!absent) return;
+  as_client([&](Client& c) -> Result<> {
+    const client::TopicPartition at{std::string(kTransactionsTopic), 0};
+    for (int orders = 0; orders < 30 && !cluster_.leader_of(key); ++orders) {
+      (void)client::Admin(c.view).elect_unclean(c.task, at, c.in(15_s));
+      TRY(c.runtime.sleep_for(c.task, 1_s));
+    }
+    return {};
+  });
+}
+
+void LossDrillRun::judge_offset(const std::string& group, std::optional<Offset> expected) {
+  as_client([&](Client& c) -> Result<> {
+    const auto read = TRY(client::GroupAdmin(c.view).committed(c.task, group, c.in(30_s)));
+    const auto found = read.find(at_);
+    if (expected)
+      expect(found != read.end() && found->second.offset == *expected, "lost-write",
+             "the offset of a committed transaction is not stored");
+    else
+      expect(found == read.end(), "G1a", "an offset is stored that was never committed");
+    return {};
+  });
+}
+
+// The first producer leaves behind a batch, an offset, or only a permission to write. Its
+// successors may fail, but no commit of theirs may lose a write or adopt one (I-T15).
+void LossDrillRun::lost_epoch() {
+  constexpr size_t kBatchBytesMax = 1'000;
+  const uint8_t version = draws_.hits(1, 2, "version 1") ? 1 : 2;
+  if (!transact(version, [](auto&...) { return Result<>(); }) || !settle()) return;
+  const PartitionKey state{id_of_topic(std::string(kTransactionsTopic)), 0};
+  const uint32_t other = (cluster_.leader_of(state).value() + 1) % cluster_.broker_count();
+  if (!create_topic(other, "-1", {{"max.message.bytes", std::to_string(kBatchBytesMax)}})) return;
+  const auto commit = [this](Client& c, client::TransactionalProducer& producer,
+                             const std::string& group) -> Result<> {
+    const size_t own = written_.size();
+    TRY(producer.begin());
+    TRY(send(c, producer, std::to_string(own)));
+    written_[own].may_be_lost = true;
+    TRY(producer.send_offsets(c.task, group, {}, {{at_, Offset(1)}}, c.in(30_s)));
+    TRY(producer.commit(c.task, c.in(30_s)));
+    written_[own].may_be_lost = false;
+    return c.runtime.sleep_for(c.task, 500_ms);
+  };
+  // The topic of the offsets is created before the entries that are lost.
+  as_client([this](Client& c) {
+    return client::GroupAdmin(c.view).set_offsets(c.task, "earlier", {{at_, Offset(0)}},
+                                                  c.in(30_s));
+  });
+  const LogIndex first = last_entry(state) + 1;
+  const int64_t commits = draws_.hits(1, 2, "commits") ? draws_.draw_between(1, 3, "commits") : 0;
+  const uint64_t left = draws_.draw(3, "what is left");
+  txn::Identity forgotten;
+  transact(version, [&](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    for (int64_t i = 0; i < commits; ++i) TRY(commit(c, producer, "earlier"));
+    forgotten = {producer.producer_id(), producer.epoch()};
+    TRY(producer.begin());
+    if (left == 0) TRY(send(c, producer, kUncommitted));
+    if (left == 1) TRY(producer.send_offsets(c.task, "left", {}, {{at_, Offset(1)}}, c.in(30_s)));
+    if (left == 2) (void)send(c, producer, std::string(kBatchBytesMax, 'x'));
+    return c.runtime.sleep_for(c.task, 500_ms);
+  });
+  if (look()) return;
+  std::optional<uint32_t> absent;
+  if (cluster_.replica(other, state) != nullptr && draws_.hits(1, 2, "an election"))
+    absent = (other + 1) % cluster_.broker_count();
+  lose_entries(state, first, absent);
+  bool is_committed = false;
+  for (int64_t starts = absent ? 1 : commits + 6; starts > 0 && !is_committed; --starts)
+    transact(version, [&](Client& c, client::TransactionalProducer& producer) {
+      if (forgotten == txn::Identity{producer.producer_id(), producer.epoch()})
+        ++reached_["epochs given out again"];
+      is_committed = commit(c, producer, "later").has_value();
+      return Result<>();
+    });
+  if (!expect(is_committed, "liveness", "the producers keep failing after the loss")) return;
+  // Brokers abort within about two minutes what no coordinator knows.
+  world_.run_for(150_s);
+  judge_records();
+  judge_offset("later", Offset(1));
+  judge_offset("left", {});
+}
+
+}  // namespace taffrail::sim

@@ -430,26 +430,18 @@ TEST(Transactional, ADuplicateIsAcknowledgedOnlyInTheTransactionOfItsOriginal) {
   }
 }
 
-TEST(Transactional, BatchesBehindADuplicateAreRefusedOnlyIfItIsSentAgain) {
-  for (const JoinVerdict verdict : {JoinVerdict::kNotJoined, JoinVerdict::kNoCoordinator}) {
-    TransactionWorld w(28);
-    const uint32_t leader = *w.leader();
-    ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 0)).has_value());
-    w.coordinators.at_once.reset();
-    w.on(leader, [&](Task&, Runtime&) {
-      const TransactionRef named{.id = "tx"};
-      const auto begin = [&](int32_t sequence) {
-        return std::get<std::shared_ptr<PendingAppend>>(w.replica(leader)->begin_append(
-            transactional_batch(1, 0, sequence), Acks::kAll, true, &named));
-      };
-      const auto duplicate = begin(0);
-      const auto next = begin(1);
-      w.coordinators.questions.back().done({verdict, 0, Term(1)});
-      ASSERT_TRUE(duplicate->result.has_value() && next->result.has_value());
-      EXPECT_FALSE(duplicate->result->has_value());
-      EXPECT_EQ(next->result->has_value(), verdict == JoinVerdict::kNotJoined);
-    });
-  }
+TEST(Transactional, NoBatchFollowsADuplicateUntilTheCoordinatorConfirmsOne) {
+  TransactionWorld w(28);
+  const uint32_t leader = *w.leader();
+  ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 0)).has_value());
+  w.coordinators.at_once = Joined{JoinVerdict::kNoCoordinator, 0, Term(1)};
+  EXPECT_TRUE(w.send(leader, transactional_batch(1, 0, 0)).has_value());
+  EXPECT_TRUE(w.send(leader, transactional_batch(1, 0, 1)).has_value());
+  w.coordinators.at_once = Joined{JoinVerdict::kJoined, 1, Term(1)};
+  w.coordinators.questions.clear();
+  EXPECT_FALSE(w.send(leader, transactional_batch(1, 0, 1)).has_value());
+  EXPECT_FALSE(w.send(leader, transactional_batch(1, 0, 2)).has_value());
+  EXPECT_EQ(w.coordinators.questions.size(), 1u);
 }
 
 TEST(Transactional, RetentionStopsWhereOneIsOpenAndDeleteRecordsDoesNot) {

@@ -1,6 +1,7 @@
 // The loss drill in which a coordinator of transactions gives out an epoch for a second time.
 #include "base/internal_topics.h"
 #include "client/admin/group_admin.h"
+#include "record/builder.h"
 #include "sim/kafka/drills/loss_drill_run.h"
 #include "txn/records.h"
 
@@ -32,6 +33,22 @@ void LossDrillRun::lose_entries(const PartitionKey& key, LogIndex first,
   });
 }
 
+bool LossDrillRun::appends_second_batch(Client& c, const client::TransactionalProducer& producer,
+                                        uint8_t version) {
+  BatchBuilder builder({.producer_id = producer.producer_id(),
+                        .producer_epoch = producer.epoch(),
+                        .base_sequence = Sequence(1),
+                        .transactional = true});
+  builder.add(c.runtime.wall_now().ms, "key", kUncommitted);
+  protocol::ProduceRequest request = produce_request(at_, builder.finish());
+  request.transactional_id = kName;
+  const Result<Connection> connection = connect(c, at_);
+  if (!connection) return false;
+  const auto answer = (*connection)->call(c.task, request, c.in(5_s), version < 2 ? 11 : 12);
+  return answer &&
+         answer->responses.at(0).partition_responses.at(0).error_code == protocol::ErrorCode::kNone;
+}
+
 void LossDrillRun::judge_offset(const std::string& group, std::optional<Offset> expected) {
   as_client([&](Client& c) -> Result<> {
     const auto read = TRY(client::GroupAdmin(c.view).committed(c.task, group, c.in(30_s)));
@@ -50,6 +67,7 @@ void LossDrillRun::judge_offset(const std::string& group, std::optional<Offset> 
 void LossDrillRun::lost_epoch() {
   constexpr size_t kBatchBytesMax = 1'000;
   const uint8_t version = draws_.hits(1, 2, "version 1") ? 1 : 2;
+  const uint8_t later_version = draws_.hits(1, 3, "another version") ? 3 - version : version;
   if (!transact(version, [](auto&...) { return Result<>(); }) || !settle()) return;
   const PartitionKey state{id_of_topic(std::string(kTransactionsTopic)), 0};
   const uint32_t other = (cluster_.leader_of(state).value() + 1) % cluster_.broker_count();
@@ -88,12 +106,22 @@ void LossDrillRun::lost_epoch() {
   if (cluster_.replica(other, state) != nullptr && draws_.hits(1, 2, "an election"))
     absent = (other + 1) % cluster_.broker_count();
   lose_entries(state, first, absent);
+  if (draws_.hits(1, 3, "a new leader")) {
+    world_.restart(cluster_.broker(other));
+    world_.run_for(5_s);
+  }
   bool is_committed = false;
   for (int64_t starts = absent ? 1 : commits + 6; starts > 0 && !is_committed; --starts)
-    transact(version, [&](Client& c, client::TransactionalProducer& producer) {
-      if (forgotten == txn::Identity{producer.producer_id(), producer.epoch()})
-        ++reached_["epochs given out again"];
+    transact(later_version, [&](Client& c, client::TransactionalProducer& producer) {
+      const bool is_repeated = forgotten == txn::Identity{producer.producer_id(), producer.epoch()};
+      if (is_repeated) ++reached_["epochs given out again"];
+      const size_t before = written_.size();
       is_committed = commit(c, producer, "later").has_value();
+      // The refusal of a duplicate may be temporary, and a client then takes the success of the
+      // next batch for that of both.
+      if (is_repeated && left == 0 && written_.size() == before)
+        expect(!appends_second_batch(c, producer, later_version), "I-T15 a repeated epoch",
+               "a batch is acknowledged behind one that was refused");
       return Result<>();
     });
   if (!expect(is_committed, "liveness", "the producers keep failing after the loss")) return;

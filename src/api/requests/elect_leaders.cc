@@ -21,6 +21,7 @@ constexpr int8_t kPreferred = 0;
 constexpr int8_t kUnclean = 1;
 constexpr Duration kLook = 50_ms;
 constexpr Duration kElectionTimeout = 10_s;
+constexpr Duration kRenewalTimeout = 2_s;
 constexpr Duration kTakeOverLook = 5_ms;
 constexpr Duration kTakeOverLimit = 3_s;
 
@@ -101,8 +102,10 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
 void renew_producers(Task& task, BrokerContext& broker) {
   ClusterView& cluster = broker.controller();
   if (feature_level(cluster.image(), kFormatVersion) < kDeliveryFormatLevel) return;
-  const auto renewed =
-      cluster.submit(task, RenewProducersCommand{}, broker.runtime().now() + kElectionTimeout);
+  Result<ControllerReply> renewed = fail(Errc::kUnavailable, "the metadata has no leader");
+  if (cluster.leader() != kNoBroker)
+    renewed =
+        cluster.submit(task, RenewProducersCommand{}, broker.runtime().now() + kRenewalTimeout);
   if (renewed) return;
   broker.runtime().log().warn("txn",
                               "could not renew the producer ids after the unclean election: {}. "

@@ -94,13 +94,22 @@ bool TransactionParticipant::has_to_ask(const BatchView& batch, bool is_permitte
   using Kind = ProducerVerdict::Kind;
   const Kind kind = p_.producers.check(batch).kind;
   // While its producer's last transaction is being ended here, the coordinator makes it wait.
-  const bool joins = !is_permitted && (kind == Kind::kAppend || kind == Kind::kOtherIsOpen);
-  return (joins || kind == Kind::kDuplicate) && batch.check_crc();
+  const bool is_new = kind == Kind::kAppend || kind == Kind::kOtherIsOpen;
+  const bool is_unproven = is_new && (!is_permitted || doubted_.contains(batch.producer_id()));
+  return (is_unproven || kind == Kind::kDuplicate) && batch.check_crc();
+}
+
+bool TransactionParticipant::is_duplicate(const JoiningItem& item) const {
+  return item.then == nullptr &&
+         p_.producers.check(*item.batch.view).kind == ProducerVerdict::Kind::kDuplicate;
 }
 
 bool TransactionParticipant::needs_confirmation(const JoiningItem& item) const {
-  if (item.then != nullptr) return is_under_way(item.transaction.producer, item.transaction.epoch);
-  return p_.producers.check(*item.batch.view).kind == ProducerVerdict::Kind::kDuplicate;
+  const TransactionRef& transaction = item.transaction;
+  if (item.then != nullptr) return is_under_way(transaction.producer, transaction.epoch);
+  const ProducerState* state = p_.producers.find(transaction.producer);
+  return is_duplicate(item) || (doubted_.contains(transaction.producer) && state != nullptr &&
+                                state->has_open(transaction.epoch));
 }
 
 std::optional<Fault> TransactionParticipant::refuse(const BatchView& batch) const {
@@ -189,8 +198,10 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
   if ((transaction.version < 2 && asked.overtaken) ||
       (state != nullptr && answer.coordinator < state->coordinator))
     return fault(PartitionFault::kUnverified, "ended a transaction during the verification; retry");
-  if (const int64_t start = known_start(transaction.producer);
-      asked.confirms && start != 0 && start != answer.start)
+  // With version 1 the producer adds partitions itself, so only the start proves anything.
+  const int64_t start = known_start(transaction.producer);
+  const bool has_start = start != 0 || (transaction.version < 2 && coordinators_->may_log_starts());
+  if (asked.confirms && has_start && start != answer.start)
     return fault(PartitionFault::kNoTransaction, "has an earlier transaction open here");
   return std::nullopt;
 }
@@ -254,18 +265,21 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
     note.about(subject::producer(producer.value, transaction.epoch.value, transaction.epoch.value))
         .about(subject::transactional_id(transaction.id));
   });
-  // A late duplicate says nothing about the writes behind it. They are refused only with one that
-  // is sent again, because they could push its original out of the remembered batches.
-  const bool is_for_all = !asked.confirms || (fault && fault->what == PartitionFault::kUnverified);
-  if (!is_for_all) {
-    JoiningItem first = std::move(asked.items.front());
-    asked.items.pop_front();
-    fault ? first.refuse(*fault) : carry_out(std::move(first));
-  }
+  if (!fault) doubted_.erase(producer);
+  if (fault && asked.confirms && p_.producers.find(producer) != nullptr) doubted_.insert(producer);
   for (JoiningItem& item : asked.items) {
-    // An item from another epoch needs its own request.
-    if (fault && is_for_all && item.transaction.epoch == transaction.epoch)
+    const bool is_first = &item == &asked.items.front();
+    // A late duplicate says nothing about the writes behind it, nor a refused join about a stored
+    // batch. An item from another epoch needs its own request too.
+    const auto shares_fault = [&] {
+      return item.transaction.epoch == transaction.epoch &&
+             (fault->what == PartitionFault::kUnverified ||
+              !(asked.confirms || is_duplicate(item)));
+    };
+    if (fault && (is_first || shares_fault()))
       item.refuse(*fault);
+    else if (is_first && asked.confirms && (item.then != nullptr || is_duplicate(item)))
+      carry_out(std::move(item));
     else
       proceed(std::move(item));
   }
@@ -273,6 +287,7 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
 
 void TransactionParticipant::end_leadership(const Fault& fault) {
   permitted_.clear();
+  doubted_.clear();
   ended_.clear();
   joining_bytes_ = 0;
   for (auto& [producer, asked] : std::exchange(joining_, {}))
@@ -282,6 +297,7 @@ void TransactionParticipant::end_leadership(const Fault& fault) {
 
 void TransactionParticipant::on_producers_forgotten() {
   permitted_.clear();
+  doubted_.clear();
   ended_.clear();
 }
 
@@ -376,6 +392,7 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
     marker = *placed;
     note_order(kNoteMarker, order, "appends", marker);
     permitted_.erase(order.producer);
+    doubted_.erase(order.producer);
     // A verification that is under way may concern the transaction that this marker ends.
     if (const auto asked = joining_.find(order.producer); asked != joining_.end())
       asked->second.overtaken = true;

@@ -9,7 +9,8 @@
 // A coordinator that loses the end of its log gives out an epoch again, so id and epoch do not
 // prove that a write belongs to the transaction that is open here. Only a batch that continues the
 // sequence does, because a new owner of the epoch begins at 0. The coordinator is asked about any
-// other write: a duplicate, or a group's offsets (I-T15).
+// other write: a duplicate, or a group's offsets. Until it confirms one, the batches that follow
+// are doubted too, because a client takes their success for that of the earlier batch (I-T15).
 #pragma once
 
 #include <deque>
@@ -17,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "partition/append.h"
 #include "partition/producers/transactions.h"
@@ -44,7 +46,10 @@ class TransactionParticipant {
 
   /// Completes the calls of mark() whose markers are applied by now.
   void report_applied_markers();
-  void on_producer_expired(ProducerId producer) { ended_.erase(producer); }
+  void on_producer_expired(ProducerId producer) {
+    ended_.erase(producer);
+    doubted_.erase(producer);
+  }
   void on_producers_forgotten();
   /// Fails everything that waits for a coordinator or a marker, and forgets all permissions.
   void end_leadership(const Fault& fault);
@@ -88,6 +93,7 @@ class TransactionParticipant {
   /// Whether the transaction is open here, and needs no permission to continue.
   bool is_under_way(ProducerId producer, ProducerEpoch epoch) const;
   bool has_to_ask(const BatchView& batch, bool is_permitted) const;
+  bool is_duplicate(const JoiningItem& item) const;
   bool needs_confirmation(const JoiningItem& item) const;
   /// Appends or answers `item`, or queues it for its producer's coordinator.
   void proceed(JoiningItem item);
@@ -117,6 +123,7 @@ class TransactionParticipant {
   /// Expires with this object, because coordinators may answer later.
   std::shared_ptr<char> alive_ = std::make_shared<char>();
   std::map<ProducerId, Permission> permitted_;
+  std::set<ProducerId> doubted_;  ///< Their open transactions have failed a confirmation.
   std::map<ProducerId, Ended> ended_;
   std::map<ProducerId, Marking> marking_;
 };

@@ -26,6 +26,12 @@ void TransactionParticipant::JoiningItem::refuse(const Fault& fault) const {
   batch.finish(std::unexpected(fault));
 }
 
+void TransactionParticipant::note_arrival(const BatchView& batch) {
+  if (batch.is_transactional() && batch.has_producer() &&
+      p_.producers.check(batch).kind == ProducerVerdict::Kind::kDuplicate)
+    doubted_.insert(batch.producer_id());
+}
+
 // A permission that no batch has used may be that of the epoch's earlier owner.
 bool TransactionParticipant::must_wait(const BatchView& batch) const {
   return batch.is_transactional() && batch.has_producer() &&
@@ -201,7 +207,8 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
   // With version 1 the producer adds partitions itself, so only the start proves anything.
   const int64_t start = known_start(transaction.producer);
   const bool has_start = start != 0 || (transaction.version < 2 && coordinators_->may_log_starts());
-  if (asked.confirms && has_start && start != answer.start)
+  if (asked.confirms ? has_start && start != answer.start
+                     : inherited_start(transaction.producer) > answer.start)
     return fault(PartitionFault::kNoTransaction, "has an earlier transaction open here");
   return std::nullopt;
 }
@@ -217,7 +224,9 @@ std::optional<Fault> TransactionParticipant::begin(const TransactionRef& transac
       (inherited != 0 && inherited < answer.start) ||
       (was_open && transaction.version < 2 && state->epoch < transaction.epoch);
   const bool is_open = was_open && !lost_marker;
-  const bool logs_start = transaction.version < 2 && !is_open && coordinators_->may_log_starts();
+  const bool logs_start = transaction.version < 2 && !is_open &&
+                          (lost_marker || p_.producers.start_of(producer) != answer.start) &&
+                          coordinators_->may_log_starts();
   if (lost_marker || logs_start)
     if (auto refused = p_.appender.refuse_all()) return refused;
   if (lost_marker) {
@@ -266,7 +275,6 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
         .about(subject::transactional_id(transaction.id));
   });
   if (!fault) doubted_.erase(producer);
-  if (fault && asked.confirms && p_.producers.find(producer) != nullptr) doubted_.insert(producer);
   for (JoiningItem& item : asked.items) {
     const bool is_first = &item == &asked.items.front();
     // A late duplicate says nothing about the writes behind it, nor a refused join about a stored

@@ -34,6 +34,8 @@ class TransactionParticipant {
   void set_coordinators(TransactionCoordinators* coordinators) { coordinators_ = coordinators; }
   bool has_coordinators() const { return coordinators_ != nullptr; }
 
+  /// Call it for each batch that names a transaction, even if the batch is then refused.
+  void note_arrival(const BatchView& batch);
   /// Whether the batch must wait for its coordinator, or for earlier batches that do.
   bool must_wait(const BatchView& batch) const;
   /// Queues such a batch, and appends it once the partition has joined. Faults: kOverloaded.
@@ -123,7 +125,7 @@ class TransactionParticipant {
   /// Expires with this object, because coordinators may answer later.
   std::shared_ptr<char> alive_ = std::make_shared<char>();
   std::map<ProducerId, Permission> permitted_;
-  std::set<ProducerId> doubted_;  ///< Their open transactions have failed a confirmation.
+  std::set<ProducerId> doubted_;  ///< They have sent a duplicate that is not confirmed.
   std::map<ProducerId, Ended> ended_;
   std::map<ProducerId, Marking> marking_;
 };

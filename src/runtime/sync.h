@@ -84,15 +84,16 @@ class Mutex {
   };
   /// Errors: kTimedOut, kCancelled.
   Result<Lock> lock(Task& task, Instant deadline = Instant::never()) {
-    while (held_) TRY(queue_.wait(task, deadline));
+    if (held_) TRY(queue_.wait(task, deadline));
     held_ = true;
     return Lock(*this);
   }
   bool is_held() const { return held_; }
 
  private:
+  // The first waiter owns the mutex at once. A holder that locks it again would otherwise pass it.
   void unlock() {
-    held_ = false;
+    held_ = !queue_.empty();
     queue_.notify_one();
   }
   bool held_ = false;

@@ -274,6 +274,26 @@ TEST(Mutex, OneAtATime) {
   EXPECT_EQ(done, 3);
 }
 
+TEST(Mutex, AHolderThatLocksAgainComesAfterThoseWhoWait) {
+  Loop loop;
+  Scope scope;
+  Mutex mutex;
+  std::string story;
+  for (const char name : {'a', 'b'}) {
+    loop.spawn(scope, "m", [&, name](Task& task) {
+      for (int round = 0; round < 3; ++round) {
+        const Result<Mutex::Lock> lock = mutex.lock(task);
+        ASSERT_TRUE(lock.has_value());
+        story += name;
+        EXPECT_TRUE(loop.sleep_until(task, loop.clock + 10_ns).has_value());
+      }
+    });
+  }
+  loop.run();
+  EXPECT_EQ(story, "ababab");
+  EXPECT_FALSE(mutex.is_held());
+}
+
 // A crash: every stack unwinds, the youngest first, and destructors run on the way.
 TEST(Scheduler, UnwindsChildrenBeforeOwners) {
   Loop loop;

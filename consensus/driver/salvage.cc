@@ -36,6 +36,16 @@ auto must_upgrade(const ReplicaId& other) {
   return fail(Errc::kBusy, fmt::format("broker {} must be upgraded first", other.node.value));
 }
 
+// Each replica waits for the other. That one has the entries, and so gives up less.
+auto hand_over(RaftGroupState& g, const ReplicaId& other) {
+  g.driver.owner.find(g.key)->transfer_leadership(other);
+  return fail(
+      Errc::kBusy,
+      fmt::format(
+          "broker {} is damaged too, and takes over as the leader; order the election again",
+          other.node.value));
+}
+
 // A committed entry follows none of a higher term.
 bool is_overruled(EntryId entry, EntryId committed) {
   return entry.index <= committed.index && entry.term > committed.term;
@@ -292,8 +302,13 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
       // Versions before 0.5 refuse this request with the code that otherwise means damage.
       if (!answer && answer.error().cause == Cause::kUnknownRequest) return must_upgrade(other);
     }
-    const bool is_compacted = !answer && answer.error().code == Errc::kFenced &&
-                              has_damaged_compacted_file(task, g_, other);
+    // A replica that has dropped these entries would repair the damage with its snapshot. If that
+    // is damaged, the replica waits for this leader's state in turn.
+    const bool is_dropped = !answer && (answer.error().code == Errc::kFenced ||
+                                        answer.error().code == Errc::kOutOfRange);
+    const bool is_stuck = is_dropped && has_damaged_snapshot(snapshot_of(task, g_, other));
+    const bool is_compacted = is_dropped && answer.error().code == Errc::kFenced &&
+                              (is_stuck || has_damaged_compacted_file(task, g_, other));
     if (answer || is_compacted) {
       std::vector<Entry> entries =
           TRY(answer ? decode_entries(*answer) : read_copy(task, other, first, end));
@@ -307,7 +322,8 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
         compacted = std::move(entries);
       continue;
     }
-    if (answer.error().code != Errc::kCorrupt) return may_repair(other);
+    TRY(check_leads());
+    if (answer.error().code != Errc::kCorrupt && !is_stuck) return may_repair(other);
   }
   return compacted;
 }
@@ -485,6 +501,13 @@ Result<std::optional<OlderSnapshot>> Salvage::check_no_snapshot(Task& task) {
     TRY(check_leads());
     const LogIndex prefix = g_.log.prefix().index;
     if (has_damaged_snapshot(theirs)) continue;
+    if (theirs && has_stored(other, prefix) &&
+        has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
+      TRY(check_leads());
+      if (g_.raft.configuration().is_voter(other)) return hand_over(g_, other);
+      continue;
+    }
+    TRY(check_leads());
     if (theirs ? theirs->last.index >= prefix || has_stored(other, prefix)
                : theirs.error().code != Errc::kNotLeader)
       return may_repair(other);
@@ -597,15 +620,8 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
     }
-    // Each replica waits for the other. That one has the entries, and so gives up less.
     TRY(check_leads());
-    if (!g_.raft.configuration().is_voter(other)) continue;
-    g_.driver.owner.find(g_.key)->transfer_leadership(other);
-    return fail(
-        Errc::kBusy,
-        fmt::format(
-            "broker {} is damaged too, and takes over as the leader; order the election again",
-            other.node.value));
+    if (g_.raft.configuration().is_voter(other)) return hand_over(g_, other);
   }
   return check_leads();
 }

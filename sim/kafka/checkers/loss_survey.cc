@@ -137,8 +137,13 @@ std::optional<LogIndex> LossJudge::first_needless(const PartitionKey& key, const
   for (const uint32_t broker : eligible(*group.members)) {
     const StoredLog copy = read_stored_logs(cluster_.world(), cluster_.broker(broker))[key];
     const auto has = [&](LogIndex index) { return copy.has(index, group.log->term_at(index)); };
+    // Only its snapshot can stand in for an entry that a replica has dropped.
+    const auto can_give = [&](LogIndex index) {
+      return has(index) && (index > copy.state->prefix.index || copy.has_front() ||
+                            copy.in_compacted.contains(index));
+    };
     const auto counts = [&](LogIndex index) {
-      return index <= group.log->last().index && !has_missed(key, index) && has(index);
+      return index <= group.log->last().index && !has_missed(key, index) && can_give(index);
     };
     LogIndex reached = gap.first;
     while (reached <= gap.end && (has(reached) || !copy.ends_without(reached))) ++reached;

@@ -81,6 +81,17 @@ Result<> BackingUp::exclude() {
                 step_.amount == 1 ? Changes() : Changes{{"taffrail.backup", "true"}});
 }
 
+// A run cannot wait 20 minutes for the doubt to pass, so the operator deletes those records.
+Result<> BackingUp::end_doubt(const std::string& trouble) {
+  if (history_.losses == 0) return {};
+  for (const PartitionKey& key : history_.partitions(at_))
+    if ((" " + trouble)
+            .contains(fmt::format(" {}-{}: it was reset", history_.topics[key.topic].name,
+                                  key.partition)))
+      TRY(trim_to(key, history_.log(key).dropped));
+  return {};
+}
+
 Result<Backup*> BackingUp::back_up(bool keeps) {
   const Instant asked = sites_.world.now();
   std::map<PartitionKey, Offset> ends;
@@ -88,12 +99,7 @@ Result<Backup*> BackingUp::back_up(bool keeps) {
   const BackupRecord made = TRY(admin::create_backup(c_.task, c_.at(at_), keeps, c_.in(timeout())));
   Backup& backup = judge_.backups[made.id];
   if (!backup.manifest) object(violated(kWholeBackup, "the store lacks the backup {}", made.id));
-  // A run cannot wait 20 minutes for the doubt to pass, so the operator deletes those records.
-  for (const auto& [key, end] : ends)
-    if (history_.losses > 0 &&
-        made.trouble.starts_with(
-            fmt::format("{}-{}: it was reset", history_.topics[key.topic].name, key.partition)))
-      TRY(trim_to(key, history_.log(key).dropped));
+  TRY(end_doubt(made.trouble));
   TRY(require(backup.manifest && made.is_whole && made.trouble.empty(),
               "the backup lacks records: " + made.trouble));
   for (const auto& [key, end] : ends) {
@@ -152,6 +158,8 @@ Result<> BackingUp::tend() {
   for (const TierFinding& finding : status.findings)
     if (finding.name == "bucket shared" && ask({Action::kClaim}))
       ++history_.reached["buckets claimed"];
+  for (const TierFinding& finding : status.findings)
+    if (finding.name == "backup old") TRY(end_doubt(finding.text));
   for (const TierFinding& finding : status.findings)
     TRY(require(!finding.is_problem,
                 fmt::format("{}: {}: {}", finding.name, finding.subject, finding.text)));

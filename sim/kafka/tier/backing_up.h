@@ -58,6 +58,8 @@ class BackingUp : public Procedure {
   /// Null if the site has no backup of kOrders that can be restored.
   Backup* draw_backup(Site site, bool may_be_lent);
   Result<> remove_backup(Backup* backup);
+  /// `trouble` says why a backup is partial.
+  Result<> end_doubt(const std::string& trouble);
   /// Does what the findings of `tier status` advise. Errors: the first problem among them.
   Result<> tend();
   /// Purges the lost lines, and adds their objects to `garbage`.

@@ -287,6 +287,10 @@ void Audit::judge_branch() {
   watch_replicas();
   follow_logs();
   find_periods();
+  if (options_.is_unreadable)
+    for (auto& [key, log] : evidence_.logs)
+      for (LedgerBatch& batch : log.batches)
+        batch.is_undated = options_.is_unreadable(key, batch.index);
   if (found_.empty()) found_ = audit(evidence_);
   if (!found_.empty() || !counts_.contains("losses audited")) return;
   for (const auto& [allowance, counter] : kCounters) {

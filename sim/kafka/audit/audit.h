@@ -3,6 +3,7 @@
 // judges every workload of a run.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "sim/kafka/audit/evidence.h"
@@ -20,6 +21,8 @@ struct AuditOptions {
   bool may_refuse_appends = false;  ///< A coordinator's log may refuse a record without a fault.
   /// Clients that take any version of a request use one that is drawn for the run.
   bool draws_versions = false;
+  /// Whether no disk has held the entry intact at some time. It may be empty.
+  std::function<bool(const PartitionKey&, LogIndex)> is_unreadable = {};
 };
 
 class Audit final : public Activity, public LossListener {

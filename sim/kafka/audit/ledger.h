@@ -40,6 +40,7 @@ struct LedgerBatch : Applied {
   std::optional<size_t> ended_by;  ///< The position of its transaction's marker among the batches.
 
   bool is_lost = false;
+  bool is_undated = false;  ///< No replica can read its timestamps.
   /// A replica may not know this batch when it judges the producer's later ones.
   bool is_forgotten = false;
   /// A loss has hit its transaction, which a replica may therefore hold open, or have ended.

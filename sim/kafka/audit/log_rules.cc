@@ -98,7 +98,10 @@ Verdict check_start(const Evidence& evidence, const Ledger& log, const LedgerCom
   if (log.config.retention_bytes >= 0) return std::nullopt;
   for (const LedgerRecord& record :
        log.between(log.start_at(command.index - 1).most, command.below)) {
-    const int64_t age_ms = evidence.agreed_wall_ms(command.by) - record.timestamp;
+    int64_t age_ms = evidence.agreed_wall_ms(command.by) - record.timestamp;
+    if (const LedgerBatch& batch = log.batches[record.batch]; batch.is_undated)
+      age_ms =
+          std::max(age_ms, (command.by - batch.after + evidence.agreed_spread(command.by)).ms());
     if (log.must_stay(record, command.index) &&
         (log.config.retention_ms < 0 || age_ms < log.config.retention_ms))
       return wrong(Rule::kTooEarly,
@@ -158,7 +161,7 @@ Verdict check_clean_point(const Evidence& evidence, const Ledger& log,
   if (log.config_changed || log.config.min_compaction_lag_ms == 0) return std::nullopt;
   for (const LedgerRecord& record : log.between(log.start_at(index).most, pass.offset))
     if (const int64_t age_ms = evidence.agreed_wall_ms(pass.by) - record.timestamp;
-        age_ms < log.config.min_compaction_lag_ms)
+        age_ms < log.config.min_compaction_lag_ms && !log.batches[record.batch].is_lost)
       return wrong(record.offset,
                    fmt::format("the record at {} is at most {} ms old, and "
                                "min.compaction.lag.ms is {}",

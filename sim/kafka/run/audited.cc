@@ -28,7 +28,10 @@ Audit& Run::add_audit() {
                    .may_throttle = scenario_.settings || scenario_.client_memory > 0,
                    .may_refuse_appends =
                        scenario_.leader_return > 0 || settings_.on("group.needs_all_replicas"),
-                   .draws_versions = settings_.on("clients.versions")});
+                   .draws_versions = settings_.on("clients.versions"),
+                   .is_unreadable = [this](const PartitionKey& key, LogIndex index) {
+                     return losses().has_missed(key, index);
+                   }});
   Audit& audit = *owned;
   losses().listener = &audit;
   add_in_full(std::move(owned));

@@ -501,20 +501,22 @@ Result<std::optional<OlderSnapshot>> Salvage::check_no_snapshot(Task& task) {
     TRY(check_leads());
     const LogIndex prefix = g_.log.prefix().index;
     if (has_damaged_snapshot(theirs)) continue;
-    if (theirs && has_stored(other, prefix) &&
-        has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
-      TRY(check_leads());
-      if (g_.raft.configuration().is_voter(other)) return hand_over(g_, other);
-      continue;
-    }
+    const bool cannot_apply =
+        theirs && has_stored(other, prefix) &&
+        has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1);
     TRY(check_leads());
-    if (theirs ? theirs->last.index >= prefix || has_stored(other, prefix)
+    // A transfer needs the whole log there, and nothing is sent past a hole.
+    const auto holes = g_.log.holes();
+    if (cannot_apply && g_.raft.configuration().is_voter(other) &&
+        (holes.empty() || has_stored(other, holes.back().second - 1)))
+      return hand_over(g_, other);
+    if (theirs ? theirs->last.index >= prefix || (has_stored(other, prefix) && !cannot_apply)
                : theirs.error().code != Errc::kNotLeader)
       return may_repair(other);
     const auto end = call_for_log_end(task, g_.driver, other.node, g_.key);
     TRY(check_leads());
     // Its snapshot is too old only until it has applied its log.
-    if (theirs && (!end || (*end && g_.raft.log().contains((*end)->last))))
+    if (theirs && !cannot_apply && (!end || (*end && g_.raft.log().contains((*end)->last))))
       return may_repair(other);
     if (theirs) {
       if (!older || !reaches(older->last, theirs->last))
@@ -607,9 +609,9 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     TRY(check_leads());
     const LogIndex prefix = g_.log.prefix().index;
     // A replica without a snapshot gives no file, unless it can first take the snapshot of this
-    // one.
-    if (has_damaged_snapshot(theirs) && (g_.events.lacks_state() || !has_stored(other, prefix)))
-      continue;
+    // one. A hole may keep that snapshot too old.
+    const bool has_state = !g_.events.lacks_state() && g_.log.holes().empty();
+    if (has_damaged_snapshot(theirs) && (!has_state || !has_stored(other, prefix))) continue;
     if (!theirs) return may_repair(other);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
     if (has_damaged_compacted_file(task, g_, other)) {

@@ -469,6 +469,12 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
     }
     if (first <= applied.index && applied.index >= end - 1)
       return fail(Errc::kBusy, "the damage is being repaired");
+    // A replica that has dropped the applied part of the hole may still have the rest.
+    if (first <= applied.index && log.prefix().index < applied.index && group != nullptr &&
+        applied.index <= std::min(group->commit(), group->raft().durable())) {
+      TRY(begin_log_after(task, applied));
+      return fail(Errc::kBusy, "the damage is being repaired");
+    }
     if (applied.index + 1 < first) return fail(Errc::kBusy, "earlier entries are being applied");
   }
   // No loss is announced while a member may still bring a copy.

@@ -95,8 +95,9 @@ class LossDrillRun final : public ClientActivity {
   void lost_commit();
   void older_metadata();
   void lost_epoch();
-  /// Damages the entries of `__transaction_state` from `first` on, and gives them up.
-  void lose_entries(const PartitionKey& key, LogIndex first, std::optional<uint32_t> absent);
+  /// Damages the entries of `__transaction_state` from `first` on. Returns whether it took an
+  /// unclean election to give them up.
+  bool lose_entries(const PartitionKey& key, LogIndex first, std::optional<uint32_t> absent);
   bool appends_second_batch(Client& c, const client::TransactionalProducer& producer,
                             uint8_t version);
   void judge_offset(const std::string& group, std::optional<Offset> expected);

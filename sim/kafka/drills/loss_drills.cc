@@ -659,8 +659,6 @@ ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
   if (drill == LossDrill::kOlderMetadata) config.metadata_snapshot_entries = 4;
   if (draws.hits(1, 2, "snapshots")) config.snapshot_entries = 2;
   config.transactions.partitions = 1;
-  if (drill == LossDrill::kLostEpoch && draws.hits(1, 2, "one coordinator"))
-    config.transactions.replicas = 1;
   config.groups.offsets_partitions = 1;
   config.housekeeping_interval = 500_ms;
   if (drill >= LossDrill::kLostCommit || drill == LossDrill::kOnlyReplica)

@@ -7,30 +7,36 @@
 
 namespace taffrail::sim {
 
-// The replicas go on by themselves, unless one of them stays away.
-void LossDrillRun::lose_entries(const PartitionKey& key, LogIndex first,
+// The replicas go on by themselves, unless one of them stays away, or their log has a hole.
+bool LossDrillRun::lose_entries(const PartitionKey& key, LogIndex first,
                                 std::optional<uint32_t> absent) {
   const LogIndex last = last_entry(key);
+  // An only replica keeps its end, and gets a hole, if the headers are intact.
+  const Harm harm = draws_.hits(2, 3, "the headers") ? Harm::kHeader : Harm::kPayload;
   std::vector<uint32_t> holders;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (cluster_.replica(i, key) != nullptr) holders.push_back(i);
   for (const uint32_t i : holders) {
     world_.kill(cluster_.broker(i));
-    for (LogIndex entry = last; entry >= first; entry = entry - 1)
-      damage(i, key, entry, Harm::kPayload);
+    for (LogIndex entry = last; entry >= first; entry = entry - 1) damage(i, key, entry, harm);
   }
   for (const uint32_t i : holders)
     if (i != absent) world_.restart(cluster_.broker(i));
   world_.run_for(5_s);
-  if (!absent) return;
+  const auto waits = [&] {
+    const std::optional<uint32_t> leader = cluster_.leader_of(key);
+    return !leader || !cluster_.replica(*leader, key)->log().holes().empty();
+  };
+  if (!waits()) return false;
   as_client([&](Client& c) -> Result<> {
     const client::TopicPartition at{std::string(kTransactionsTopic), 0};
-    for (int orders = 0; orders < 30 && !cluster_.leader_of(key); ++orders) {
+    for (int orders = 0; orders < 30 && waits(); ++orders) {
       (void)client::Admin(c.view).elect_unclean(c.task, at, c.in(15_s));
       TRY(c.runtime.sleep_for(c.task, 1_s));
     }
     return {};
   });
+  return true;
 }
 
 bool LossDrillRun::appends_second_batch(Client& c, const client::TransactionalProducer& producer,
@@ -70,7 +76,16 @@ void LossDrillRun::lost_epoch() {
   const uint8_t later_version = draws_.hits(1, 3, "another version") ? 3 - version : version;
   if (!transact(version, [](auto&...) { return Result<>(); }) || !settle()) return;
   const PartitionKey state{id_of_topic(std::string(kTransactionsTopic)), 0};
-  const uint32_t other = (cluster_.leader_of(state).value() + 1) % cluster_.broker_count();
+  const uint32_t coordinator = cluster_.leader_of(state).value();
+  const uint32_t other = (coordinator + 1) % cluster_.broker_count();
+  // With an only replica, the other brokers keep running, and so keep their permissions.
+  const bool is_alone = draws_.hits(1, 2, "an only replica");
+  if (is_alone)
+    as_client([&](Client& c) {
+      return client::Admin(c.view).move_partition(c.task, {std::string(kTransactionsTopic), 0},
+                                                  std::vector{id_of_broker(coordinator)},
+                                                  c.in(30_s));
+    });
   if (!create_topic(other, "-1", {{"max.message.bytes", std::to_string(kBatchBytesMax)}})) return;
   const auto commit = [this](Client& c, client::TransactionalProducer& producer,
                              const std::string& group) -> Result<> {
@@ -103,15 +118,14 @@ void LossDrillRun::lost_epoch() {
   });
   if (look()) return;
   std::optional<uint32_t> absent;
-  if (cluster_.replica(other, state) != nullptr && draws_.hits(1, 2, "an election"))
-    absent = (other + 1) % cluster_.broker_count();
-  lose_entries(state, first, absent);
+  if (!is_alone && draws_.hits(1, 2, "an election")) absent = (other + 1) % cluster_.broker_count();
+  const bool is_elected = lose_entries(state, first, absent);
   if (draws_.hits(1, 3, "a new leader")) {
     world_.restart(cluster_.broker(other));
     world_.run_for(5_s);
   }
   bool is_committed = false;
-  for (int64_t starts = absent ? 1 : commits + 6; starts > 0 && !is_committed; --starts)
+  for (int64_t starts = is_elected ? 1 : commits + 6; starts > 0 && !is_committed; --starts)
     transact(later_version, [&](Client& c, client::TransactionalProducer& producer) {
       const bool is_repeated = forgotten == txn::Identity{producer.producer_id(), producer.epoch()};
       if (is_repeated) ++reached_["epochs given out again"];

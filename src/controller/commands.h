@@ -75,7 +75,7 @@ struct RewindCommand {
   BrokerId broker;
   ClusterId generation;  ///< The one that a restore has begun; zero after a recovery.
 };
-/// A coordinator of transactions may be about to forget epochs that it has given out. Each
+/// A coordinator of transactions may have forgotten epochs that it has given out. Each
 /// transactional id gets a new producer id at its next InitProducerId. It needs format level 6.
 struct RenewProducersCommand {};
 /// AlterPartitionReassignments.

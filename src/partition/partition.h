@@ -210,7 +210,7 @@ class Partition {
   /// See Wal::expect_no_successor().
   void expect_no_successor();
   /// Adds this partition to a transaction before the broker appends a batch of its own (a
-  /// consumer's offsets). `then` is called once, at once if the coordinator need not be asked.
+  /// consumer's offsets). `then` is called once, at once if the partition itself refuses.
   /// Without a fault the batch may be appended; with one nothing may. Does not wait.
   void join(const TransactionRef& transaction, std::function<void(std::optional<Fault>)> then);
   /// Ends a transaction here, by its coordinator's order. Does not wait. `done` is called once the

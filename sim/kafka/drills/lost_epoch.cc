@@ -23,20 +23,23 @@ bool LossDrillRun::lose_entries(const PartitionKey& key, LogIndex first,
   for (const uint32_t i : holders)
     if (i != absent) world_.restart(cluster_.broker(i));
   world_.run_for(5_s);
-  const auto waits = [&] {
-    const std::optional<uint32_t> leader = cluster_.leader_of(key);
-    return !leader || !cluster_.replica(*leader, key)->log().holes().empty();
+  const auto elect = [this](std::string_view topic) {
+    const auto waits = [&, of = PartitionKey{id_of_topic(topic), 0}] {
+      const std::optional<uint32_t> leader = cluster_.leader_of(of);
+      return !leader || !cluster_.replica(*leader, of)->log().holes().empty();
+    };
+    return waits() && as_client([&](Client& c) -> Result<> {
+             for (int orders = 0; orders < 30 && waits(); ++orders) {
+               (void)client::Admin(c.view).elect_unclean(c.task, {std::string(topic), 0},
+                                                         c.in(15_s));
+               TRY(c.runtime.sleep_for(c.task, 1_s));
+             }
+             return {};
+           });
   };
-  if (!waits()) return false;
-  as_client([&](Client& c) -> Result<> {
-    const client::TopicPartition at{std::string(kTransactionsTopic), 0};
-    for (int orders = 0; orders < 30 && waits(); ++orders) {
-      (void)client::Admin(c.view).elect_unclean(c.task, at, c.in(15_s));
-      TRY(c.runtime.sleep_for(c.task, 1_s));
-    }
-    return {};
-  });
-  return true;
+  // A damaged header can leave the other logs of its disk in doubt too.
+  elect(kOffsetsTopic);
+  return elect(kTransactionsTopic);
 }
 
 bool LossDrillRun::appends_second_batch(Client& c, const client::TransactionalProducer& producer,

@@ -27,6 +27,7 @@
 #include "protocol/messages/remove_raft_voter.h"
 #include "protocol/messages/renew_delegation_token.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 #include "protocol/messages/update_features.h"
 #include "sim/kafka/access/access_workload.h"
 #include "sim/kafka/access/probes.h"

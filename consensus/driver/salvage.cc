@@ -36,16 +36,6 @@ auto must_upgrade(const ReplicaId& other) {
   return fail(Errc::kBusy, fmt::format("broker {} must be upgraded first", other.node.value));
 }
 
-// Each replica waits for the other. That one has the entries, and so gives up less.
-auto hand_over(RaftGroupState& g, const ReplicaId& other) {
-  g.driver.owner.find(g.key)->transfer_leadership(other);
-  return fail(
-      Errc::kBusy,
-      fmt::format(
-          "broker {} is damaged too, and takes over as the leader; order the election again",
-          other.node.value));
-}
-
 // A committed entry follows none of a higher term.
 bool is_overruled(EntryId entry, EntryId committed) {
   return entry.index <= committed.index && entry.term > committed.term;
@@ -66,8 +56,7 @@ bool has_damaged_snapshot(const Result<PeerSnapshot>& answer) {
   return !answer && answer.error().cause == Cause::kDamagedSnapshot;
 }
 
-bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const ReplicaId& other) {
-  const auto theirs = snapshot_of(task, g, other);
+bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const Result<PeerSnapshot>& theirs) {
   if (!theirs || !theirs->compacted) return false;
   const Result<Slice> chunk = call_for_chunk(task, g.driver, g.key, *theirs, LogIndex(0));
   return !chunk && chunk.error().code == Errc::kCorrupt;
@@ -223,6 +212,22 @@ bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
   });
 }
 
+// Each replica waits for the other. That one has the entries, and so gives up less. A transfer
+// needs the whole log there, and nothing is sent past a hole.
+Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
+  TRY(check_leads());
+  const auto holes = g_.log.holes();
+  if (!g_.raft.configuration().is_voter(other) ||
+      (!holes.empty() && !has_stored(other, holes.back().second - 1)))
+    return {};
+  g_.driver.owner.find(g_.key)->transfer_leadership(other);
+  return fail(
+      Errc::kBusy,
+      fmt::format(
+          "broker {} is damaged too, and takes over as the leader; order the election again",
+          other.node.value));
+}
+
 // A replica that an earlier unclean election left out may have other committed entries. It does not
 // count if it differs before the hole, or if its offsets reach beyond the hole.
 Result<std::vector<Salvage::CommittedEnd>> Salvage::committed_ends(Task& task) {
@@ -306,9 +311,13 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
     // is damaged, the replica waits for this leader's state in turn.
     const bool is_dropped = !answer && (answer.error().code == Errc::kFenced ||
                                         answer.error().code == Errc::kOutOfRange);
-    const bool is_stuck = is_dropped && has_damaged_snapshot(snapshot_of(task, g_, other));
-    const bool is_compacted = is_dropped && answer.error().code == Errc::kFenced &&
-                              (is_stuck || has_damaged_compacted_file(task, g_, other));
+    bool is_stuck = false, is_compacted = false;
+    if (is_dropped) {
+      const auto theirs = snapshot_of(task, g_, other);
+      is_stuck = has_damaged_snapshot(theirs);
+      is_compacted = answer.error().code == Errc::kFenced &&
+                     (is_stuck || has_damaged_compacted_file(task, g_, theirs));
+    }
     if (answer || is_compacted) {
       std::vector<Entry> entries =
           TRY(answer ? decode_entries(*answer) : read_copy(task, other, first, end));
@@ -505,11 +514,7 @@ Result<std::optional<OlderSnapshot>> Salvage::check_no_snapshot(Task& task) {
         theirs && has_stored(other, prefix) &&
         has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1);
     TRY(check_leads());
-    // A transfer needs the whole log there, and nothing is sent past a hole.
-    const auto holes = g_.log.holes();
-    if (cannot_apply && g_.raft.configuration().is_voter(other) &&
-        (holes.empty() || has_stored(other, holes.back().second - 1)))
-      return hand_over(g_, other);
+    if (cannot_apply) TRY(hand_over_if_possible(other));
     if (theirs ? theirs->last.index >= prefix || (has_stored(other, prefix) && !cannot_apply)
                : theirs.error().code != Errc::kNotLeader)
       return may_repair(other);
@@ -614,7 +619,7 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (has_damaged_snapshot(theirs) && (!has_state || !has_stored(other, prefix))) continue;
     if (!theirs) return may_repair(other);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
-    if (has_damaged_compacted_file(task, g_, other)) {
+    if (has_damaged_compacted_file(task, g_, theirs)) {
       // Only the replica with the shortest file can also keep the transactions after it.
       if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset() ||
           !has_stored(other, g_.raft.commit()))
@@ -622,8 +627,7 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
     }
-    TRY(check_leads());
-    if (g_.raft.configuration().is_voter(other)) return hand_over(g_, other);
+    TRY(hand_over_if_possible(other));
   }
   return check_leads();
 }

@@ -88,6 +88,8 @@ class Salvage {
   /// Whether `entry` of that replica's log is certainly this log's too.
   Result<bool> is_proven(Task& task, const ReplicaId& other, EntryId entry, bool is_stored);
   bool has_stored(const ReplicaId& other, LogIndex index) const;
+  /// Fails if that replica can take over as the leader, and begins the transfer.
+  Result<> hand_over_if_possible(const ReplicaId& other);
   Result<std::vector<Entry>> read_copy(Task& task, const ReplicaId& other, LogIndex first,
                                        LogIndex end);
   Result<LogGap> find_whole_gap(Task& task, LogIndex first);

@@ -428,6 +428,11 @@ Result<> Controller::State::on_snapshot(Task& task, EntryId last, const Configur
   return {};
 }
 
+bool Controller::State::may_replace_applied() const {
+  return group != nullptr && !image_missing &&
+         applied.index <= std::min(group->commit(), group->raft().durable());
+}
+
 Result<> Controller::State::begin_log_after(Task& task, EntryId last) {
   const Configuration members = group->raft().log().configuration_at(last.index);
   TRY(on_snapshot(task, last, members, encode_snapshot(members, image)));
@@ -438,10 +443,7 @@ Result<> Controller::State::begin_log_after(Task& task, EntryId last) {
 // Damaged entries that the image has applied are not needed, and other replicas can take the image.
 void Controller::State::on_unrepaired(Task& task) {
   const auto holes = log.holes();
-  if (group == nullptr || image_missing || holes.empty() ||
-      applied.index < holes.front().second - 1 ||
-      applied.index > std::min(group->commit(), group->raft().durable()))
-    return;
+  if (holes.empty() || applied.index < holes.front().second - 1 || !may_replace_applied()) return;
   if (begin_log_after(task, applied))
     runtime.log().info(
         "controller",
@@ -470,8 +472,7 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
     if (first <= applied.index && applied.index >= end - 1)
       return fail(Errc::kBusy, "the damage is being repaired");
     // A replica that has dropped the applied part of the hole may still have the rest.
-    if (first <= applied.index && log.prefix().index < applied.index && group != nullptr &&
-        applied.index <= std::min(group->commit(), group->raft().durable())) {
+    if (first <= applied.index && log.prefix().index < applied.index && may_replace_applied()) {
       TRY(begin_log_after(task, applied));
       return fail(Errc::kBusy, "the damage is being repaired");
     }

@@ -74,6 +74,8 @@ struct Controller::State final : GroupEvents {
   void put_in_quarantine(const std::string& why);
   Result<> take_snapshot(Task& task);
   bool is_needed_after_snapshot(LogIndex entry);
+  /// Whether the applied entries are committed and durable, so that the image may replace them.
+  bool may_replace_applied() const;
   /// Replaces the log up to `last`, which is committed and durable, by the present image.
   Result<> begin_log_after(Task& task, EntryId last);
   void run_scrub(Task& task);

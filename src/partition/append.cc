@@ -398,10 +398,9 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
   if (sent && sent->has_producer() && p_.role == Role::kLeader &&
       p_.producers.find(sent->producer_id()) == nullptr)
     first_batches_.note(*sent, p_.runtime.now());
-  if (transaction != nullptr && sent) p_.transactions.note_arrival(*sent);
+  const bool must_wait = transaction != nullptr && sent && p_.transactions.note_arrival(*sent);
   // A topic that checks offsets joins no transaction, so that it gets no marker.
-  if (transaction != nullptr && !p_.config.check_offsets && !refuse_all() && sent &&
-      p_.transactions.must_wait(*sent) && !p_.mirroring.refuse_batch(*sent)) {
+  if (must_wait && !p_.config.check_offsets && !refuse_all() && !p_.mirroring.refuse_batch(*sent)) {
     incoming.make_pending();
     if (auto refused = p_.transactions.enqueue(
             {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},

@@ -185,16 +185,23 @@ bool LossDrillRun::scrub_finds_damage() {
   return found;
 }
 
-bool LossDrillRun::give_up_damage() {
-  if (!await_start()) return false;
-  for (int orders = 0; scrub_finds_damage(); ++orders) {
-    if (!expect(orders < 30, "unrepaired", "unclean elections leave a hole")) return false;
+bool LossDrillRun::elect_while(const client::TopicPartition& at,
+                               const std::function<bool()>& is_needed) {
+  for (int orders = 0; is_needed(); ++orders) {
+    if (orders == 30) return false;
     as_client([&](Client& c) {
-      (void)client::Admin(c.view).elect_unclean(c.task, at_, c.in(15_s));
+      (void)client::Admin(c.view).elect_unclean(c.task, at, c.in(15_s));
       return c.runtime.sleep_for(c.task, 1_s);
     });
   }
-  return settle();
+  return true;
+}
+
+bool LossDrillRun::give_up_damage() {
+  return await_start() &&
+         expect(elect_while(at_, [this] { return scrub_finds_damage(); }), "unrepaired",
+                "unclean elections leave a hole") &&
+         settle();
 }
 
 std::vector<client::ConsumedRecord> LossDrillRun::read_records() {

@@ -47,6 +47,8 @@ class LossDrillRun final : public ClientActivity {
   void hide_chunk(uint32_t broker, LogIndex entry);
   void leave_uncommitted_changes(uint32_t leader);
   bool scrub_finds_damage();
+  /// Orders unclean elections while they are needed. Returns false if 30 were not enough.
+  bool elect_while(const client::TopicPartition& at, const std::function<bool()>& is_needed);
   Result<> send(Client& c, auto& producer, const std::string& value);
   std::vector<client::ConsumedRecord> read_records();
   void judge_records();

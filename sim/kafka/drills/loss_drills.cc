@@ -324,13 +324,7 @@ void LossDrillRun::left_out_replica() {
   world_.kill(cluster_.broker(left_out));
   damage(harmed, key_, first, Harm::kPayload);
   for (const uint32_t i : {harmed, intact}) world_.restart(cluster_.broker(i));
-  as_client([this](Client& c) -> Result<> {
-    for (int orders = 0; orders < 30 && !cluster_.leader_of(key_); ++orders) {
-      (void)client::Admin(c.view).elect_unclean(c.task, at_, c.in(15_s));
-      TRY(c.runtime.sleep_for(c.task, 1_s));
-    }
-    return {};
-  });
+  elect_while(at_, [this] { return !cluster_.leader_of(key_); });
   for (int chunks = 0; chunks < 2; ++chunks) {
     if (!write()) return;
     checkpoint();

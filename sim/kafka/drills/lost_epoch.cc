@@ -28,14 +28,9 @@ bool LossDrillRun::lose_entries(const PartitionKey& key, LogIndex first,
       const std::optional<uint32_t> leader = cluster_.leader_of(of);
       return !leader || !cluster_.replica(*leader, of)->log().holes().empty();
     };
-    return waits() && as_client([&](Client& c) -> Result<> {
-             for (int orders = 0; orders < 30 && waits(); ++orders) {
-               (void)client::Admin(c.view).elect_unclean(c.task, {std::string(topic), 0},
-                                                         c.in(15_s));
-               TRY(c.runtime.sleep_for(c.task, 1_s));
-             }
-             return {};
-           });
+    const bool was_needed = waits();
+    elect_while({std::string(topic), 0}, waits);
+    return was_needed;
   };
   // A damaged header can leave the other logs of its disk in doubt too.
   elect(kOffsetsTopic);

@@ -26,17 +26,13 @@ void TransactionParticipant::JoiningItem::refuse(const Fault& fault) const {
   batch.finish(std::unexpected(fault));
 }
 
-void TransactionParticipant::note_arrival(const BatchView& batch) {
-  if (batch.is_transactional() && batch.has_producer() &&
-      p_.producers.check(batch).kind == ProducerVerdict::Kind::kDuplicate)
-    doubted_.insert(batch.producer_id());
-}
-
 // A permission that no batch has used may be that of the epoch's earlier owner.
-bool TransactionParticipant::must_wait(const BatchView& batch) const {
-  return batch.is_transactional() && batch.has_producer() &&
-         (joining_.contains(batch.producer_id()) ||
-          has_to_ask(batch, is_under_way(batch.producer_id(), batch.producer_epoch())));
+bool TransactionParticipant::note_arrival(const BatchView& batch) {
+  if (!batch.is_transactional() || !batch.has_producer()) return false;
+  const ProducerVerdict::Kind kind = p_.producers.check(batch).kind;
+  if (kind == ProducerVerdict::Kind::kDuplicate) doubted_.insert(batch.producer_id());
+  return joining_.contains(batch.producer_id()) ||
+         has_to_ask(batch, kind, is_under_way(batch.producer_id(), batch.producer_epoch()));
 }
 
 std::optional<Fault> TransactionParticipant::enqueue(TransactionRef transaction,
@@ -96,9 +92,9 @@ int64_t TransactionParticipant::inherited_start(ProducerId producer) const {
 
 // A sequence error is reported without asking the coordinator. A corrupt batch does not reliably
 // name its producer.
-bool TransactionParticipant::has_to_ask(const BatchView& batch, bool is_permitted) const {
+bool TransactionParticipant::has_to_ask(const BatchView& batch, ProducerVerdict::Kind kind,
+                                        bool is_permitted) const {
   using Kind = ProducerVerdict::Kind;
-  const Kind kind = p_.producers.check(batch).kind;
   // While its producer's last transaction is being ended here, the coordinator makes it wait.
   const bool is_new = kind == Kind::kAppend || kind == Kind::kOtherIsOpen;
   const bool is_unproven = is_new && (!is_permitted || doubted_.contains(batch.producer_id()));
@@ -139,9 +135,11 @@ std::optional<Fault> TransactionParticipant::refuse(const BatchView& batch) cons
 
 void TransactionParticipant::proceed(JoiningItem item) {
   const TransactionRef& transaction = item.transaction;
+  const std::optional<BatchView>& batch = item.batch.view;
   const bool is_permitted = takes_part(transaction.producer, transaction.epoch);
-  const bool asks = item.then != nullptr ? !is_permitted || needs_confirmation(item)
-                                         : has_to_ask(*item.batch.view, is_permitted);
+  const bool asks = item.then != nullptr
+                        ? !is_permitted || needs_confirmation(item)
+                        : has_to_ask(*batch, p_.producers.check(*batch).kind, is_permitted);
   if (asks || joining_.contains(transaction.producer)) return ask_coordinator(std::move(item));
   carry_out(std::move(item));
 }

@@ -21,6 +21,7 @@
 #include <set>
 
 #include "partition/append.h"
+#include "partition/producers/producers.h"
 #include "partition/producers/transactions.h"
 
 namespace taffrail {
@@ -34,10 +35,9 @@ class TransactionParticipant {
   void set_coordinators(TransactionCoordinators* coordinators) { coordinators_ = coordinators; }
   bool has_coordinators() const { return coordinators_ != nullptr; }
 
-  /// Call it for each batch that names a transaction, even if the batch is then refused.
-  void note_arrival(const BatchView& batch);
-  /// Whether the batch must wait for its coordinator, or for earlier batches that do.
-  bool must_wait(const BatchView& batch) const;
+  /// Call it for each batch that names a transaction, even if the batch is then refused. Returns
+  /// whether the batch must wait for its coordinator, or for earlier batches that do.
+  bool note_arrival(const BatchView& batch);
   /// Queues such a batch, and appends it once the partition has joined. Faults: kOverloaded.
   std::optional<Fault> enqueue(TransactionRef transaction, IncomingBatch batch);
   /// The reason why a transactional batch may not be appended now, if there is one.
@@ -94,7 +94,7 @@ class TransactionParticipant {
   bool takes_part(ProducerId producer, ProducerEpoch epoch) const;
   /// Whether the transaction is open here, and needs no permission to continue.
   bool is_under_way(ProducerId producer, ProducerEpoch epoch) const;
-  bool has_to_ask(const BatchView& batch, bool is_permitted) const;
+  bool has_to_ask(const BatchView& batch, ProducerVerdict::Kind kind, bool is_permitted) const;
   bool is_duplicate(const JoiningItem& item) const;
   bool needs_confirmation(const JoiningItem& item) const;
   /// Appends or answers `item`, or queues it for its producer's coordinator.

@@ -68,6 +68,21 @@ bool LossDrillRun::create_topic(std::optional<uint32_t> only, const std::string&
   return settle();
 }
 
+bool LossDrillRun::create_compacted_topic() {
+  return create_topic({}, "-1",
+                      {{"cleanup.policy", "compact"},
+                       {"delete.retention.ms", "4000"},
+                       {"min.compaction.lag.ms", "2000"},
+                       {"max.compaction.lag.ms", "2000"}});
+}
+
+bool LossDrillRun::await_compaction(std::array<uint32_t, 2> brokers,
+                                    Offset CompactionState::* point, Offset end) {
+  const auto has_passed = [&](uint32_t i) { return compaction(i).*point >= end; };
+  return expect(world_.run_until([&] { return std::ranges::all_of(brokers, has_passed); }, 60_s),
+                "liveness", "compaction does not reach the end of the log");
+}
+
 // Writes a few records, each as an entry of its own, and waits until all replicas have synced them.
 bool LossDrillRun::write(size_t value_bytes) {
   return as_client([&](Client& c) {

@@ -68,6 +68,10 @@ class LossDrillRun final : public ClientActivity {
   /// Without `only`, every broker gets a replica.
   bool create_topic(std::optional<uint32_t> only = {}, const std::string& retention_ms = "-1",
                     std::map<std::string, std::string> configs = {});
+  bool create_compacted_topic();
+  /// Waits until that point of the compacted files of `brokers` has reached `end`.
+  bool await_compaction(std::array<uint32_t, 2> brokers, Offset CompactionState::* point,
+                        Offset end);
   bool write(size_t value_bytes = 0);
   bool put(const std::string& key, const std::optional<std::string>& value);
   bool move_to(uint32_t broker);
@@ -91,6 +95,7 @@ class LossDrillRun final : public ClientActivity {
   void left_out_replica();
   void late_copy();
   void merged_file();
+  void holes_and_files();
   void mixed_trash(std::array<uint32_t, 2> compacted, bool is_third_enough);
   void undelete(bool partial);
   void undelete_before_repair();

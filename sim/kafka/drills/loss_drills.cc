@@ -377,12 +377,7 @@ void LossDrillRun::late_copy() {
 
 // The lagging replica gives its entries, or its own file if it has compacted them by then.
 void LossDrillRun::merged_file() {
-  if (!create_topic({}, "-1",
-                    {{"cleanup.policy", "compact"},
-                     {"delete.retention.ms", "4000"},
-                     {"min.compaction.lag.ms", "2000"},
-                     {"max.compaction.lag.ms", "2000"}}))
-    return;
+  if (!create_compacted_topic()) return;
   if (draws_.hits(1, 2, "a transaction"))
     transact(2, [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
       TRY(producer.begin());
@@ -403,15 +398,10 @@ void LossDrillRun::merged_file() {
   world_.kill(cluster_.broker(lagging));
   if ((!has_all && !change()) || !settle(lagging)) return;
   const Offset end = cluster_.replica(others[0], key_)->log().next_offset();
-  const auto await_compaction = [&](Offset CompactionState::* point) {
-    const auto has_passed = [&](uint32_t i) { return compaction(i).*point >= end; };
-    return expect(world_.run_until([&] { return std::ranges::all_of(others, has_passed); }, 60_s),
-                  "liveness", "compaction does not reach the tombstone");
-  };
-  if (!await_compaction(drill_ == LossDrill::kMixedTrash ||
-                                draws_.hits(1, 3, "the tombstone expires")
-                            ? &CompactionState::forgotten_below
-                            : &CompactionState::next_offset))
+  const bool expires =
+      drill_ == LossDrill::kMixedTrash || draws_.hits(1, 3, "the tombstone expires");
+  if (!await_compaction(
+          others, expires ? &CompactionState::forgotten_below : &CompactionState::next_offset, end))
     return;
   checkpoint();
   if (drill_ == LossDrill::kMixedTrash)
@@ -425,8 +415,33 @@ void LossDrillRun::merged_file() {
   restart_all();
   if (!give_up_damage()) return;
   judge_table(is_forgotten);
-  if (!loses_files && await_compaction(&CompactionState::forgotten_below))
+  if (!loses_files && await_compaction(others, &CompactionState::forgotten_below, end))
     judge_table(is_forgotten);
+}
+
+// The lagging replica cannot apply its log, and cannot catch up past the hole of the others.
+void LossDrillRun::holes_and_files() {
+  if (!create_compacted_topic() || !put("changed", "old")) return;
+  const LogIndex outdated = last_entry(key_);
+  if (!put(kRotting, "old") || !put("changed", "new") || !settle()) return;
+  const uint32_t lagging = any_broker();
+  const std::array others{(lagging + 1) % 3, (lagging + 2) % 3};
+  world_.run_for(200_ms);
+  checkpoint(lagging);
+  world_.kill(cluster_.broker(lagging));
+  const Offset end = cluster_.replica(others[0], key_)->log().next_offset();
+  if (!await_compaction(others, &CompactionState::next_offset, end) || !put("lost", "old")) return;
+  table_.erase("lost");
+  const LogIndex lost = last_entry(key_);
+  if (!put("last", "old") || !settle(lagging)) return;
+  checkpoint();
+  for (const uint32_t i : others) {
+    damage_compacted(i, /*removes=*/false);
+    damage(i, key_, lost, Harm::kPayload);
+  }
+  damage(lagging, key_, outdated, Harm::kPayload);
+  restart_all();
+  if (give_up_damage()) judge_table(/*may_be_lost=*/false);
 }
 
 bool LossDrillRun::trash_topic() {
@@ -637,6 +652,8 @@ void LossDrillRun::start() {
       return older_metadata();
     case LossDrill::kLostEpoch:
       return lost_epoch();
+    case LossDrill::kHolesAndFiles:
+      return holes_and_files();
   }
 }
 

@@ -39,6 +39,8 @@ enum class LossDrill : uint8_t {
   kOlderMetadata,
   /// A coordinator of transactions loses the epochs of a producer that has left a transaction open.
   kLostEpoch,
+  /// Only a lagging replica has the records of a damaged compacted file, and all logs have holes.
+  kHolesAndFiles,
 };
 
 /// The bytes by which a commit marker is found in a file.

@@ -610,7 +610,7 @@ constexpr RunSetting kRunSettings[] = {
             "A small cluster in a world of its own [relays](relay.md) a topic, while its bucket "
             "fails (1), a leader is killed (2), backups are taken (3), or the config is switched "
             "and a broker stops (4). One seed in 40 draws it, and one in 8 with `--relay`."),
-    number_setting("end.loss_drill", 0, 0, 13, nullptr, now_and_then<12, 1, 13>)
+    number_setting("end.loss_drill", 0, 0, 14, nullptr, now_and_then<12, 1, 14>)
         .means("A small cluster in a world of its own goes through this [loss drill](#losses). One "
                "seed in 12 draws a drill."),
     switch_setting("end.power_cut", damages_a_minority)

@@ -113,7 +113,7 @@ Verdict check_start(const Evidence& evidence, const Ledger& log, const LedgerCom
 }
 
 // A tombstone's time begins when the pass that first keeps it ends. The new clean point then waits
-// for a snapshot, and that may wait for a checkpoint. Faults can make both long.
+// for the sync of its file and a read of the snapshot. Faults can make both long.
 Verdict check_forgetting(const Evidence& evidence, const Ledger& log,
                          const LedgerCommand& command) {
   const LedgerRecord* newest = log.find(command.below - 1);

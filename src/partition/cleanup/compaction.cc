@@ -256,6 +256,9 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, std::optional<WallTi
                       p_.config.is_retention_paused);
   };
   const auto before = beginning();
+  // Tombstones age from the end of the pass, so no long wait may follow it.
+  TRY(p_.snapshots.save_through(task, through));
+  if (beginning() != before) return fail(Errc::kBusy);
   const Offset end = through == p_.log.prefix().index
                          ? p_.log.prefix_offset()
                          : TRY(p_.log.read_meta(task, through)).next_offset();
@@ -273,7 +276,7 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, std::optional<WallTi
   if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
-  TRY(p_.snapshots.save_through(task, pass.last.index));
+  TRY(p_.snapshots.save_through(task, pass.last.index));  // It may have been damaged meanwhile.
   // The cluster may have paused deletion during the pass.
   if (cleared) TRY(p_.options.clearances->obtain_to_delete(task));
   if (beginning() != before) return fail(Errc::kBusy);

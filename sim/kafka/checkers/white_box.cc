@@ -10,6 +10,7 @@
 #include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/on_medium.h"
+#include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/wait.h"
 #include "storage/wal/format.h"
 
@@ -89,14 +90,17 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
       .about(entry_at(view.configuration_index().value));
 }
 
-// A broker that does not serve may hold the entry too.
-bool is_held_nowhere(SimCluster& cluster, const PartitionKey& key, EntryId entry) {
+bool is_held_by_another(SimCluster& cluster, const PartitionKey& key, EntryId entry, BrokerId one) {
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
-    if (!cluster.serving(i)) return false;
-    const RaftGroup* one = cluster.node(i)->find_group(key);
-    if (one != nullptr && one->raft().log().term_at(entry.index) == entry.term) return false;
+    if (id_of_broker(i) == one) continue;
+    if (const RaftGroup* other = cluster.replica(i, key)) {
+      if (other->raft().log().term_at(entry.index) == entry.term) return true;
+    } else if (read_stored_logs(cluster.world(), cluster.broker(i))[key].has(entry.index,
+                                                                             entry.term)) {
+      return true;
+    }
   }
-  return true;
+  return false;
 }
 
 }  // namespace
@@ -461,15 +465,18 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
         (raft.role() == Role::kLeader || group.leaderships.contains({view.id, raft.term()})))
       group.members = log.configuration_at(raft.commit());
     if (raft.role() != Role::kLeader) continue;
-    // An unclean election may repeat a term that only lost disks knew.
-    if (losses_.is_ordered())
-      for (auto it = group.payloads.lower_bound({group.checker.committed() + 1, Term()});
-           it != group.payloads.end();)
-        it = is_held_nowhere(cluster_, key, it->first) ? group.payloads.erase(it) : std::next(it);
     if (raft.transferring_to())
       group.rests_until[view.id.node] =
           cluster_.world().now() + raft.options().election_timeout_max * 5;
     if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
+    // An unclean election may repeat a term that only lost disks knew. The leader's own entries of
+    // that term are the new ones.
+    if (losses_.is_ordered())
+      std::erase_if(group.payloads, [&](const auto& known) {
+        const EntryId entry = known.first;
+        return entry.term == raft.term() && entry.index > group.checker.committed() &&
+               !is_held_by_another(cluster_, key, entry, view.id.node);
+      });
     LogIndex from = agreed_up_to(log, group.checker.committed_log()) + 1;
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())

@@ -10,6 +10,7 @@
 #include "base/key_bytes.h"
 #include "consensus/driver/state.h"
 #include "consensus/driver/unclean.h"
+#include "consensus/raft/quorum.h"
 #include "record/batch.h"
 
 namespace taffrail {
@@ -213,13 +214,18 @@ bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
 }
 
 // Each replica waits for the other. That one has the entries, and so gives up less. A transfer
-// needs the whole log there, and nothing is sent past a hole.
+// needs the whole log there and on a majority, and nothing is sent past a hole.
 Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
   TRY(check_leads());
   const auto holes = g_.log.holes();
-  if (!g_.raft.configuration().is_voter(other) ||
-      (!holes.empty() && !has_stored(other, holes.back().second - 1)))
+  const auto can_catch_up = [&](const ReplicaId& voter) {
+    return holes.empty() || voter == g_.driver.self || has_stored(voter, holes.back().second - 1);
+  };
+  if (!g_.raft.configuration().is_voter(other)) return {};
+  if (!can_catch_up(other) || !quorum_of(g_.raft.configuration(), can_catch_up)) {
+    holes_delay_hand_over_ = true;
     return {};
+  }
   g_.driver.owner.find(g_.key)->transfer_leadership(other);
   return fail(
       Errc::kBusy,
@@ -621,9 +627,7 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
     if (has_damaged_compacted_file(task, g_, theirs)) {
       // Only the replica with the shortest file can also keep the transactions after it.
-      if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset() ||
-          !has_stored(other, g_.raft.commit()))
-        continue;
+      if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset()) continue;
     } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
     }

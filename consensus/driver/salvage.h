@@ -58,6 +58,9 @@ class Salvage {
   Result<> check_no_compacted_file(Task& task);
   /// After that check: the offset of `file` below which any replica may have forgotten tombstones.
   Offset forgotten_below(const CompactedFile& file) const;
+  /// After one of those checks: whether another replica would give up less as the leader, but
+  /// cannot take over before the holes of this log are filled.
+  bool do_holes_delay_hand_over() const { return holes_delay_hand_over_; }
   /// The first part of `file` from the offset `from` on that this or another replica can read. It
   /// is empty if there is none. `before` is the last entry that was taken.
   Result<IntactRun> read_compacted(Task& task, const CompactedFile& file, EntryId before,
@@ -107,6 +110,7 @@ class Salvage {
   /// The latest run of batches from the damaged compacted file of each replica.
   std::map<ReplicaId, std::vector<Entry>> copies_;
   Offset forgotten_below_;
+  bool holes_delay_hand_over_ = false;
   EntryId after_gap_;  ///< The first entry with an intact header that find_whole_gap() last met.
   std::set<int32_t> witnesses_;  ///< Only the commit point of one of these has proven an entry.
   /// The result of committed_ends(), by the end of the hole.

@@ -98,6 +98,10 @@ class GivingUp {
   Result<Merged> merge(const CompactedFile& old, UnmarkedBatches& unmarked,
                        CompactedWriter* writer);
   Result<> rewrite_compacted_file(CompactedWriter& writer);
+  Result<> prepare_hand_over();
+  Result<> fill_holes();
+  /// Returns false if no replica can read the first entry of the first hole.
+  Result<bool> copy_into_first_hole();
   Result<> fill_first_hole();
   Result<bool> take_unconfirmed(const LogGap& gap, const LostMarkers& markers);
   Result<> for_batches(LogIndex from, LogIndex end,
@@ -123,6 +127,7 @@ class GivingUp {
 Result<> GivingUp::run() {
   if (p_.log.compacted() && p_.log.compacted()->damaged()) {
     TRY(salvage_.check_no_compacted_file(task_));
+    TRY(prepare_hand_over());
     const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task_));
     CompactedWriter writer(p_.log);
     const Result<> done = rewrite_compacted_file(writer);
@@ -131,6 +136,7 @@ Result<> GivingUp::run() {
   }
   if (p_.snapshots.is_state_missing()) {
     TRY(salvage_.check_no_snapshot(task_));
+    TRY(prepare_hand_over());
     report(fmt::format("the state of producers, groups and queues before offset {} is lost",
                        p_.log.prefix_offset().value),
            GivenUp::kState, {indexes(LogIndex(1), p_.log.first_index())});
@@ -138,7 +144,20 @@ Result<> GivingUp::run() {
       report("records that were only in the bucket may now be only in backups");
     TRY(confirm(p_.snapshots.restart_from(task_, {})));
   }
-  // The applier may meet further damage, which the same election covers.
+  return fill_holes();
+}
+
+// Stand-ins need the state. Without one, a hole that no replica can fill rules the hand-over out.
+Result<> GivingUp::prepare_hand_over() {
+  if (!salvage_.do_holes_delay_hand_over()) return {};
+  if (!p_.snapshots.is_state_missing()) TRY(fill_holes());
+  while (!p_.log.holes().empty())
+    if (!TRY(copy_into_first_hole())) return {};
+  return fail(Errc::kBusy, "another damaged replica is catching up; order the election again");
+}
+
+// The applier may meet further damage, which the same election covers.
+Result<> GivingUp::fill_holes() {
   const Instant end = p_.runtime.now() + 5_s;
   while (!p_.stopping) {
     if (!p_.log.holes().empty())
@@ -265,7 +284,7 @@ bool is_thinned(const Entry& entry) {
   return batch && batch->record_count() > 0 && batch->record_count() < entry.meta.offset_count;
 }
 
-Result<> GivingUp::fill_first_hole() {
+Result<bool> GivingUp::copy_into_first_hole() {
   const auto [first, end] = p_.log.holes().front();
   const std::vector<Entry> intact = TRY(salvage_.read_intact(task_, first, end));
   if (const auto thinned = std::ranges::find_if(intact, is_thinned);
@@ -278,7 +297,14 @@ Result<> GivingUp::fill_first_hole() {
       doubt && !intact.empty() && doubts_.insert(*doubt).second)
     report(fmt::format("entries from {} on, which begin at offset {}, are kept, but {}",
                        first.value, intact.front().meta.base_offset.value, *doubt));
-  if (!intact.empty()) return salvage_.fill(task_, intact);
+  if (intact.empty()) return false;
+  TRY(salvage_.fill(task_, intact));
+  return true;
+}
+
+Result<> GivingUp::fill_first_hole() {
+  const LogIndex first = p_.log.holes().front().first;
+  if (TRY(copy_into_first_hole())) return {};
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());
   if (markers && TRY(take_unconfirmed(*gap, *markers))) return {};

@@ -10,7 +10,7 @@ namespace {
 TEST(DefaultSeeds, FollowWhatUsersRunWithinABoundOnEvents) {
   constexpr uint64_t kSeeds = 400;
   // A new feature may raise this bound by a tenth.
-  constexpr uint64_t kMeanEventsMax = 43'000;
+  constexpr uint64_t kMeanEventsMax = 43'500;
   uint64_t events = 0;
   std::map<std::string, uint64_t> runs;
   for (uint64_t seed = 0; seed < kSeeds; ++seed) {

@@ -423,11 +423,23 @@ void LossDrillRun::merged_file() {
 void LossDrillRun::holes_and_files() {
   if (!create_compacted_topic() || !put("changed", "old")) return;
   const LogIndex outdated = last_entry(key_);
-  if (!put(kRotting, "old") || !put("changed", "new") || !settle()) return;
+  const auto commit = [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    TRY(send(c, producer, kRotting));
+    return producer.commit(c.task, c.in(30_s));
+  };
+  if (draws_.hits(1, 2, "a transaction")) {
+    table_["key"] = kRotting;
+    transact(2, commit);
+  } else {
+    put(kRotting, "old");
+  }
+  if (!put("changed", "new") || !settle()) return;
   const uint32_t lagging = any_broker();
   const std::array others{(lagging + 1) % 3, (lagging + 2) % 3};
   world_.run_for(200_ms);
   checkpoint(lagging);
+  const LogIndex held = cluster_.replica(lagging, key_)->log().last_index();
   world_.kill(cluster_.broker(lagging));
   const Offset end = cluster_.replica(others[0], key_)->log().next_offset();
   if (!await_compaction(others, &CompactionState::next_offset, end) || !put("lost", "old")) return;
@@ -436,6 +448,8 @@ void LossDrillRun::holes_and_files() {
   if (!put("last", "old") || !settle(lagging)) return;
   checkpoint();
   for (const uint32_t i : others) {
+    // A replica that ends before a compacted file cannot take over, and gives only plain batches.
+    if (cluster_.replica(i, key_)->log().prefix().index > held) table_.erase("key");
     damage_compacted(i, /*removes=*/false);
     damage(i, key_, lost, Harm::kPayload);
   }

@@ -214,15 +214,19 @@ bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
 }
 
 // Each replica waits for the other. That one has the entries, and so gives up less. A transfer
-// needs the whole log there and on a majority, and nothing is sent past a hole.
+// needs the whole log there and on a majority. This leader can send nothing to a replica that ends
+// before its prefix, and nothing past a hole.
 Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
   TRY(check_leads());
-  const auto holes = g_.log.holes();
-  const auto can_catch_up = [&](const ReplicaId& voter) {
-    return holes.empty() || voter == g_.driver.self || has_stored(voter, holes.back().second - 1);
+  const Configuration& members = g_.raft.configuration();
+  const auto have_stored = [&](LogIndex index) {
+    const auto has_it = [&](const ReplicaId& voter) {
+      return voter == g_.driver.self || has_stored(voter, index);
+    };
+    return has_it(other) && quorum_of(members, has_it);
   };
-  if (!g_.raft.configuration().is_voter(other)) return {};
-  if (!can_catch_up(other) || !quorum_of(g_.raft.configuration(), can_catch_up)) {
+  if (!members.is_voter(other) || !have_stored(g_.log.prefix().index)) return {};
+  if (const auto holes = g_.log.holes(); !holes.empty() && !have_stored(holes.back().second - 1)) {
     holes_delay_hand_over_ = true;
     return {};
   }
@@ -628,6 +632,10 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (has_damaged_compacted_file(task, g_, theirs)) {
       // Only the replica with the shortest file can also keep the transactions after it.
       if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset()) continue;
+      // One that lags although no hole stops it may never catch up, for example for lack of space.
+      const auto holes = g_.log.holes();
+      const bool is_stopped = !holes.empty() && !has_stored(other, holes.back().second - 1);
+      if (!is_stopped && !has_stored(other, g_.raft.commit())) continue;
     } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
     }

@@ -37,6 +37,11 @@ auto must_upgrade(const ReplicaId& other) {
   return fail(Errc::kBusy, fmt::format("broker {} must be upgraded first", other.node.value));
 }
 
+// The last entry that a leader with a damaged snapshot or compacted file cannot send.
+LogIndex end_of_damage(const Log& log) {
+  return log.holes().empty() ? log.prefix().index : log.holes().back().second - 1;
+}
+
 // A committed entry follows none of a higher term.
 bool is_overruled(EntryId entry, EntryId committed) {
   return entry.index <= committed.index && entry.term > committed.term;
@@ -226,7 +231,7 @@ Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
     return has_it(other) && quorum_of(members, has_it);
   };
   if (!members.is_voter(other) || !have_stored(g_.log.prefix().index)) return {};
-  if (const auto holes = g_.log.holes(); !holes.empty() && !have_stored(holes.back().second - 1)) {
+  if (!have_stored(end_of_damage(g_.log))) {
     holes_delay_hand_over_ = true;
     return {};
   }
@@ -633,9 +638,8 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
       // Only the replica with the shortest file can also keep the transactions after it.
       if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset()) continue;
       // One that lags although no hole stops it may never catch up, for example for lack of space.
-      const auto holes = g_.log.holes();
-      const bool is_stopped = !holes.empty() && !has_stored(other, holes.back().second - 1);
-      if (!is_stopped && !has_stored(other, g_.raft.commit())) continue;
+      if (has_stored(other, end_of_damage(g_.log)) && !has_stored(other, g_.raft.commit()))
+        continue;
     } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
     }

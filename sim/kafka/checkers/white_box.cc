@@ -468,15 +468,18 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     if (raft.transferring_to())
       group.rests_until[view.id.node] =
           cluster_.world().now() + raft.options().election_timeout_max * 5;
-    if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
-    // An unclean election may repeat a term that only lost disks knew. The leader's own entries of
-    // that term are the new ones.
+    const bool is_new = group.leaderships.insert({view.id, raft.term()}).second;
+    // An unclean election may repeat a term that only lost disks knew. A new leader's own entries
+    // of that term are not the lost ones.
+    const auto is_lost = [&](EntryId entry) {
+      return entry.term == raft.term() && (is_new || !log.contains(entry)) &&
+             !is_held_by_another(cluster_, key, entry, view.id.node);
+    };
     if (losses_.is_ordered())
-      std::erase_if(group.payloads, [&](const auto& known) {
-        const EntryId entry = known.first;
-        return entry.term == raft.term() && entry.index > group.checker.committed() &&
-               !is_held_by_another(cluster_, key, entry, view.id.node);
-      });
+      for (auto it = group.payloads.lower_bound({group.checker.committed() + 1, Term()});
+           it != group.payloads.end();)
+        it = is_lost(it->first) ? group.payloads.erase(it) : std::next(it);
+    if (!is_new) continue;
     LogIndex from = agreed_up_to(log, group.checker.committed_log()) + 1;
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())

@@ -10,12 +10,13 @@ namespace {
 
 bool is_word_byte(char c) { return is_alphanumeric(c, "_$") || static_cast<uint8_t>(c) >= 0x80; }
 
-// The length of the spaces and whole comments with which `text` begins.
+// The length of the spaces and whole comments with which `text` begins. In SQLite a vertical tab
+// continues a run of spaces, but cannot begin one.
 size_t blank_length(std::string_view text) {
   for (size_t at = 0;;) {
     const std::string_view rest = text.substr(at);
     if (!rest.empty() && std::string_view(" \t\n\r\f").contains(rest[0]))
-      ++at;
+      at += std::min(rest.find_first_not_of(" \t\n\r\f\v"), rest.size());
     else if (rest.starts_with("\xef\xbb\xbf"))
       at += 3;
     else if (rest.starts_with("--"))

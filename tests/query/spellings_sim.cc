@@ -212,12 +212,14 @@ TEST(Spellings, WhatSqliteReadsIsParsedAndChecked) {
           "(select 1 from (record a cross join record b using (key)) where a.key = b.value)",
           "(with recursive c(i) as not materialized (values (1)) select all i from c)",
           "key between 1 = 1 and not 2 in ()", "cast(key as) is not distinct from 0x1e+1",
-          "like('a', key) not like 'b' escape 'c'", "'record'.key in json_each('[]') or 1"})
+          "like('a', key) not like 'b' escape 'c'", "'record'.key in json_each('[]') or 1",
+          "value % 7 \v"})
       EXPECT_EQ(misreading_of(task, w.kafka->runtime(), text), "") << text;
     CounterRandom random(1);
-    for (int i = 0; i < 3000; ++i) {
+    for (int i = 0; i < 6000; ++i) {
       std::string bytes(1 + random.next() % 5, ' ');
-      for (char& byte : bytes) byte = static_cast<char>(random.next() | 128U);
+      const unsigned only_words = i % 2 == 0 ? 128U : 0U;
+      for (char& byte : bytes) byte = static_cast<char>(random.next() | only_words);
       EXPECT_EQ(misreading_of(task, w.kafka->runtime(), sql_of_bytes(bytes)), "")
           << sql_of_bytes(bytes);
     }

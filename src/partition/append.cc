@@ -398,9 +398,12 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
   if (sent && sent->has_producer() && p_.role == Role::kLeader &&
       p_.producers.find(sent->producer_id()) == nullptr)
     first_batches_.note(*sent, p_.runtime.now());
-  const bool must_wait = transaction != nullptr && sent && p_.transactions.note_arrival(*sent);
+  const bool transacts =
+      transaction != nullptr && sent && sent->is_transactional() && sent->has_producer();
+  if (transacts) p_.transactions.note_arrival(*sent);
   // A topic that checks offsets joins no transaction, so that it gets no marker.
-  if (must_wait && !p_.config.check_offsets && !refuse_all() && !p_.mirroring.refuse_batch(*sent)) {
+  if (transacts && !p_.config.check_offsets && !refuse_all() && !p_.mirroring.refuse_batch(*sent) &&
+      p_.transactions.must_wait(*sent)) {
     incoming.make_pending();
     if (auto refused = p_.transactions.enqueue(
             {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},

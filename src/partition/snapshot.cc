@@ -247,16 +247,13 @@ void Snapshots::run_standby(Task& task, const Configuration& bootstrap) {
   p_.begin_applying();
 }
 
-// I-S5: the producers cannot be replayed once the entries are gone, so a readable snapshot must
-// cover them.
+// I-S5: the producers cannot be replayed once the entries are gone, so a snapshot must cover
+// them.
 Result<> Snapshots::save_through(Task& task, LogIndex last) {
   CHECK(last <= p_.applier.last().index, "only what is applied is compacted");
   const std::optional<EntryId> saved = p_.log.snapshot().id();
-  if (saved && saved->index >= last && !p_.log.snapshot().damaged() &&
-      p_.log.snapshot().check(task))
-    return {};
-  TRY(save(task));
-  return p_.log.snapshot().check(task);
+  if (saved && saved->index >= last && !p_.log.snapshot().damaged()) return {};
+  return save(task);
 }
 
 // A snapshot costs as much as the table is large. So a large table is saved only after as many

@@ -32,7 +32,7 @@ class Snapshots {
   uint64_t entries_unsaved() const { return entries_unsaved_; }
   bool is_due() const;
   Result<> save(Task& task);
-  /// Saves the state unless a readable snapshot covers `last` already.
+  /// Saves the state unless a snapshot without known damage covers `last` already.
   Result<> save_through(Task& task, LogIndex last);
   /// The state for a chunk's note; empty if it exceeds `max` bytes.
   Slice make_note(size_t max) const;

@@ -276,7 +276,9 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, std::optional<WallTi
   if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
-  TRY(p_.snapshots.save_through(task, pass.last.index));  // It may have been damaged meanwhile.
+  TRY(p_.snapshots.save_through(task, pass.last.index));  // It may have been replaced meanwhile.
+  // I-S5: the snapshot must be readable. If it is not, the next pass begins by saving another.
+  TRY(p_.log.snapshot().check(task));
   // The cluster may have paused deletion during the pass.
   if (cleared) TRY(p_.options.clearances->obtain_to_delete(task));
   if (beginning() != before) return fail(Errc::kBusy);

@@ -35,9 +35,10 @@ class TransactionParticipant {
   void set_coordinators(TransactionCoordinators* coordinators) { coordinators_ = coordinators; }
   bool has_coordinators() const { return coordinators_ != nullptr; }
 
-  /// Call it for each batch that names a transaction, even if the batch is then refused. Returns
-  /// whether the batch must wait for its coordinator, or for earlier batches that do.
-  bool note_arrival(const BatchView& batch);
+  /// Call it for each batch of a transaction, even if the batch is then refused.
+  void note_arrival(const BatchView& batch);
+  /// Whether the batch must wait for its coordinator, or for earlier batches that do.
+  bool must_wait(const BatchView& batch) const;
   /// Queues such a batch, and appends it once the partition has joined. Faults: kOverloaded.
   std::optional<Fault> enqueue(TransactionRef transaction, IncomingBatch batch);
   /// The reason why a transactional batch may not be appended now, if there is one.

@@ -220,7 +220,8 @@ bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
 
 // Each replica waits for the other. That one has the entries, and so gives up less. A transfer
 // needs the whole log there and on a majority. This leader can send nothing to a replica that ends
-// before its prefix, and nothing past a hole.
+// before its prefix, and nothing past a hole. One that lags for another reason is waited for, like
+// one that is stopped.
 Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
   TRY(check_leads());
   const Configuration& members = g_.raft.configuration();
@@ -236,11 +237,11 @@ Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
     return {};
   }
   g_.driver.owner.find(g_.key)->transfer_leadership(other);
-  return fail(
-      Errc::kBusy,
-      fmt::format(
-          "broker {} is damaged too, and takes over as the leader; order the election again",
-          other.node.value));
+  return fail(Errc::kBusy,
+              fmt::format("broker {} is damaged too, and takes over as the leader once it and a "
+                          "majority have caught up, which needs free disk space; order the "
+                          "election again",
+                          other.node.value));
 }
 
 // A replica that an earlier unclean election left out may have other committed entries. It does not
@@ -637,9 +638,6 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (has_damaged_compacted_file(task, g_, theirs)) {
       // Only the replica with the shortest file can also keep the transactions after it.
       if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset()) continue;
-      // One that lags although no hole stops it may never catch up, for example for lack of space.
-      if (has_stored(other, end_of_damage(g_.log)) && !has_stored(other, g_.raft.commit()))
-        continue;
     } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
     }

@@ -419,7 +419,8 @@ void LossDrillRun::merged_file() {
     judge_table(is_forgotten);
 }
 
-// The lagging replica cannot apply its log, and cannot catch up past the hole of the others.
+// The lagging replica cannot apply its log, or has a shorter compacted file that is damaged too. It
+// cannot catch up past the hole of the others.
 void LossDrillRun::holes_and_files() {
   if (!create_compacted_topic() || !put("changed", "old")) return;
   const LogIndex outdated = last_entry(key_);
@@ -428,15 +429,19 @@ void LossDrillRun::holes_and_files() {
     TRY(send(c, producer, kRotting));
     return producer.commit(c.task, c.in(30_s));
   };
-  if (draws_.hits(1, 2, "a transaction")) {
+  const bool transacts = draws_.hits(1, 2, "a transaction");
+  const uint32_t lagging = any_broker();
+  const std::array others{(lagging + 1) % 3, (lagging + 2) % 3};
+  const bool has_file = draws_.hits(1, 3, "a shorter file");
+  if (has_file && !await_compaction({lagging, others[0]}, &CompactionState::next_offset, Offset(1)))
+    return;
+  if (transacts) {
     table_["key"] = kRotting;
     transact(2, commit);
   } else {
     put(kRotting, "old");
   }
   if (!put("changed", "new") || !settle()) return;
-  const uint32_t lagging = any_broker();
-  const std::array others{(lagging + 1) % 3, (lagging + 2) % 3};
   world_.run_for(200_ms);
   checkpoint(lagging);
   const LogIndex held = cluster_.replica(lagging, key_)->log().last_index();
@@ -453,8 +458,13 @@ void LossDrillRun::holes_and_files() {
     damage_compacted(i, /*removes=*/false);
     damage(i, key_, lost, Harm::kPayload);
   }
-  damage(lagging, key_, outdated, Harm::kPayload);
+  if (has_file)
+    damage_compacted(lagging, /*removes=*/false, "changed");
+  else
+    damage(lagging, key_, outdated, Harm::kPayload);
   restart_all();
+  if (draws_.hits(1, 3, "a slow disk") && await_start())
+    world_.disk(cluster_.broker(lagging)).stick_syncs(world_.now() + 6_s);
   if (give_up_damage()) judge_table(/*may_be_lost=*/false);
 }
 

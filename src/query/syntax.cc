@@ -411,7 +411,9 @@ class SyntaxReader {
     return finish(std::move(node));
   }
 
-  bool begins_windows() const { return next().is("window") && next(2).is("as"); }
+  bool begins_windows() const {
+    return next().is("window") && is_any_name(next(1)) && next(2).is("as");
+  }
 
   size_t alias() {
     if (take("as")) return name();
@@ -478,6 +480,10 @@ class SyntaxReader {
     }
     node.alias = alias();
     if (next().is("not") && next(1).is("indexed")) at_ += 2;
+    if (take("indexed")) {
+      expect("by");
+      name();
+    }
     return finish(std::move(node));
   }
 

@@ -39,6 +39,9 @@ Token quoted_token(std::string_view text) {
 Token first_token(std::string_view text, bool expects_table) {
   if (text.starts_with("/*")) return {Token::kUnclosed, text};
   if (std::string_view("'\"`[").contains(text[0])) return quoted_token(text);
+  // SQLite ends such a number at the first letter that is no digit, and it has no exponent.
+  if (!expects_table && equal_ignoring_case(text.substr(0, 2), "0x"))
+    return {Token::kNumber, text.substr(0, text.find_first_not_of("0123456789abcdefABCDEF_", 2))};
   const bool is_number =
       is_digit(text[0]) || (text[0] == '.' && text.size() > 1 && is_digit(text[1]));
   size_t length = 0;

@@ -213,7 +213,8 @@ TEST(Spellings, WhatSqliteReadsIsParsedAndChecked) {
           "(with recursive c(i) as not materialized (values (1)) select all i from c)",
           "key between 1 = 1 and not 2 in ()", "cast(key as) is not distinct from 0x1e+1",
           "like('a', key) not like 'b' escape 'c'", "'record'.key in json_each('[]') or 1",
-          "value % 7 \v"})
+          "value % 7 \v", "0x1or 0xe-'7'", "cast((select 1 window) as text)",
+          "0 and (select 1 from record indexed by i)"})
       EXPECT_EQ(misreading_of(task, w.kafka->runtime(), text), "") << text;
     CounterRandom random(1);
     for (int i = 0; i < 6000; ++i) {

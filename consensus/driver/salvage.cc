@@ -239,8 +239,8 @@ Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
   g_.driver.owner.find(g_.key)->transfer_leadership(other);
   return fail(Errc::kBusy,
               fmt::format("broker {} is damaged too, and takes over as the leader once it and a "
-                          "majority have caught up, which needs free disk space; order the "
-                          "election again",
+                          "majority have caught up; give them free disk space or empty disks if "
+                          "they need it, and order the election again",
                           other.node.value));
 }
 

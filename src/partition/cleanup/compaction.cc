@@ -277,8 +277,11 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, std::optional<WallTi
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
   TRY(p_.snapshots.save_through(task, pass.last.index));  // It may have been replaced meanwhile.
-  // I-S5: the snapshot must be readable. If it is not, the next pass begins by saving another.
-  TRY(p_.log.snapshot().check(task));
+  // I-S5: the snapshot must be readable. Saving another takes long, so the pass is then repeated.
+  if (const Result<> is_readable = p_.log.snapshot().check(task); !is_readable) {
+    TRY(p_.snapshots.save(task));
+    return is_readable;
+  }
   // The cluster may have paused deletion during the pass.
   if (cleared) TRY(p_.options.clearances->obtain_to_delete(task));
   if (beginning() != before) return fail(Errc::kBusy);

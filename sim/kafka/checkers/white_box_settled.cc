@@ -190,6 +190,9 @@ std::vector<Violation> WhiteBox::check_settled(const std::vector<bool>& damaged,
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!cluster_.serving(i)) continue;
     if (auto wrong = check_places(i)) out.push_back(std::move(*wrong));
+    // A broker that leaves the cluster writes the copy first, and then the file.
+    (void)world.run_until([&] { return !cluster_.serving(i) || !check_identity(i); }, 10_s);
+    if (!cluster_.serving(i)) continue;
     if (auto wrong = check_identity(i)) out.push_back(std::move(*wrong));
     std::string unreadable;
     bool whole = read_logs(i, logs, states, out, unreadable);

@@ -26,6 +26,13 @@ class ClusterView {
   /// at most once: where a repetition could undo a later change, the error is kTimedOut.
   virtual Result<ControllerReply> submit(Task& task, const ControllerCommand& command,
                                          Instant deadline) = 0;
+  /// Like submit(), but only this broker decides, as the leader of group 0 in `term`. That is for
+  /// work which the next leader takes over: a late command would repeat what has since been undone.
+  /// Errors: also kNotLeader.
+  virtual Result<ControllerReply> submit_as_leader(Task&, const ControllerCommand&, Term /*term*/,
+                                                   Instant /*deadline*/) {
+    return fail(Errc::kNotLeader);
+  }
   /// What an operator must know about this broker's place in the cluster; empty if all is well.
   /// Only shard 0 knows.
   virtual std::string trouble() const { return {}; }

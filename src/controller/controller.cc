@@ -163,6 +163,12 @@ Result<ControllerReply> Controller::submit(Task& task, const ControllerCommand& 
   return state_->submit(task, command, deadline);
 }
 
+Result<ControllerReply> Controller::submit_as_leader(Task& task, const ControllerCommand& command,
+                                                     Term term, Instant deadline) {
+  const Caller caller(*state_);
+  return state_->submit(task, command, deadline, /*wait_until_applied=*/true, term);
+}
+
 Result<> Controller::save_image(Task& task) {
   const Caller caller(*state_);
   return state_->take_snapshot(task);
@@ -185,12 +191,13 @@ void Controller::State::on_role(Role role, Term term, BrokerId) {
 }
 
 Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCommand& command,
-                                                  Instant deadline, bool wait_until_applied) {
+                                                  Instant deadline, bool wait_until_applied,
+                                                  std::optional<Term> term) {
   // The leader may be of a release that cannot decode the command. The decision is a refusal.
   if (changes_access(command) && feature_level(image, kFormatVersion) < 3)
     return decide(image, command, {}).reply;
   const EarlyRemovals early(image, options.static_configs, command);
-  Tries tries{applied.index};
+  Tries tries{applied.index, term};
   Result<ControllerReply> reply =
       keep_trying(task, early.rest(), tries, deadline, wait_until_applied);
   if (reply) early.refuse_in(*reply);
@@ -214,6 +221,7 @@ Result<ControllerReply> Controller::State::keep_trying(Task& task, const Control
     if (stopping || group == nullptr || !group->quarantine().empty())
       return fail(Errc::kUnavailable,
                   "this broker's replica of the metadata is stopped or in quarantine");
+    if (tries.term && !(leads() && group->term() == *tries.term)) return fail(Errc::kNotLeader);
     if (runtime.now() >= deadline) return timed_out();
     BrokerId leader = group->leader();
     // No leader contacts a broker that is not yet a member, so it asks the brokers it knows in
@@ -233,7 +241,7 @@ Result<ControllerReply> Controller::State::keep_trying(Task& task, const Control
     if (leads()) {
       // A first try that travels nowhere cannot be late.
       const auto since = tries.may_have_acted ? std::optional(tries.since) : std::nullopt;
-      decided = decide_here(task, command, since, deadline);
+      decided = decide_here(task, command, since, deadline, tries.term);
       if (!decided && decided.error().code != Errc::kNotLeader) tries.may_have_acted = true;
     } else {
       decided = ask(task, leader, command, tries,
@@ -389,8 +397,10 @@ DecisionContext Controller::State::decision_context() {
 // Decides, appends, and waits until what the reply depends on is committed. Errors: kNotLeader
 // (nothing took effect), kUnavailable, kTimedOut (it may have), kCancelled.
 Result<Decided> Controller::State::decide_here(Task& task, const ControllerCommand& command,
-                                               std::optional<LogIndex> since, Instant deadline) {
+                                               std::optional<LogIndex> since, Instant deadline,
+                                               std::optional<Term> only_in) {
   TRY(prepare(task, deadline));
+  if (only_in && *only_in != group->term()) return fail(Errc::kNotLeader);
   // From here to propose() nothing waits: index, image and term belong together.
   if (log.uncommitted_bytes() >
       drawn_limit(runtime, "controller.uncommitted", options.uncommitted_max, 0))

@@ -60,6 +60,8 @@ class Controller final : public ClusterView {
   std::string trouble() const override;
   Result<ControllerReply> submit(Task& task, const ControllerCommand& command,
                                  Instant deadline) override;
+  Result<ControllerReply> submit_as_leader(Task& task, const ControllerCommand& command, Term term,
+                                           Instant deadline) override;
   /// Like submit(), for a command that removes this broker. Does not wait for the local apply,
   /// which may never happen.
   Result<ControllerReply> submit_and_go(Task& task, const ControllerCommand& command,

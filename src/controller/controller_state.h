@@ -30,6 +30,7 @@ struct Decided {
 /// What the tries of one submit() have in common.
 struct Tries {
   LogIndex since;               ///< Committed, and older than any try that may take effect.
+  std::optional<Term> term;     ///< If it is set, only this broker decides, as that term's leader.
   bool may_have_acted = false;  ///< One of them had no answer, or was carried out.
 };
 
@@ -39,7 +40,7 @@ struct Controller::State final : GroupEvents {
 
   // controller.cc
   Result<ControllerReply> submit(Task& task, const ControllerCommand& command, Instant deadline,
-                                 bool wait_until_applied = true);
+                                 bool wait_until_applied = true, std::optional<Term> term = {});
   Result<ControllerReply> keep_trying(Task& task, const ControllerCommand& command, Tries& tries,
                                       Instant deadline, bool wait_until_applied);
   Result<Decided> ask(Task& task, BrokerId leader, const ControllerCommand& command, Tries& tries,
@@ -48,7 +49,8 @@ struct Controller::State final : GroupEvents {
                           std::optional<LogIndex> since, Instant deadline);
   BrokerId next_to_ask();
   Result<Decided> decide_here(Task& task, const ControllerCommand& command,
-                              std::optional<LogIndex> since, Instant deadline);
+                              std::optional<LogIndex> since, Instant deadline,
+                              std::optional<Term> only_in = {});
   DecisionContext decision_context();
   Result<> confirm_leads(Task& task, Instant deadline);
   bool is_overtaken(const std::vector<MetadataRecord>& records, LogIndex since) const;

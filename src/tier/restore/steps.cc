@@ -11,7 +11,6 @@
 #include "controller/mirror/denials.h"
 #include "controller/mirror/filters.h"
 #include "controller/tier/configs.h"
-#include "mirror/rounds/round.h"
 #include "mirror/service.h"
 #include "runtime/limit.h"
 #include "runtime/log.h"
@@ -106,8 +105,7 @@ void Steps::remark(std::string text) {
 }
 
 Result<ControllerReply> Steps::send(Task& task, const ControllerCommand& command) {
-  if (mirror::rounds::leading_term(broker_) != term_) return fail(Errc::kNotLeader);
-  return broker_.controller().submit(task, command, soon());
+  return broker_.controller().submit_as_leader(task, command, term_, soon());
 }
 
 Result<> Steps::submit(Task& task, const ControllerCommand& command) {

@@ -99,11 +99,14 @@ Result<> Bookkeeper::commit_offset(Client& c, client::CoordinatorLink& group) {
   request.topics.emplace_back().name = kBooksTopic;
   request.topics[0].partitions.emplace_back().committed_offset = Offset(number);
   request.topics[0].partitions[0].committed_metadata = std::to_string(number);
-  const auto answer = TRY(group.ask(c.task, request, c.in(2_s), 7));
-  const protocol::ErrorCode code = answer.topics.at(0).partitions.at(0).error_code;
-  if (group.moved(code) || code != protocol::ErrorCode::kNone)
-    return fail(Errc::kUnavailable, fmt::format("OffsetCommit: {}", protocol::error_name(code)));
-  return {};
+  // Kafka's clients repeat a commit that slow disks have kept beyond offsets.commit.timeout.ms.
+  for (int tries = 1;; ++tries) {
+    const auto answer = TRY(group.ask(c.task, request, c.in(2_s), 7));
+    const protocol::ErrorCode code = answer.topics.at(0).partitions.at(0).error_code;
+    if (!group.moved(code) && code == protocol::ErrorCode::kNone) return {};
+    if (code != protocol::ErrorCode::kCoordinatorNotAvailable || tries == 3)
+      return fail(Errc::kUnavailable, fmt::format("OffsetCommit: {}", protocol::error_name(code)));
+  }
 }
 
 Result<> Bookkeeper::fetch_offset(Client& c, client::CoordinatorLink& group) {

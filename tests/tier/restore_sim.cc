@@ -172,6 +172,42 @@ TEST(Restore, ContinuesAfterAllBrokersAreKilled) {
   EXPECT_GT(interrupted, 5);
 }
 
+TEST(Restore, IsNotRepeatedByALeaderThatHasNotAppliedItsEnd) {
+  SiteToRestore site;
+  sim::SimCluster& cluster = site.cluster;
+  // Without offsets of groups, whose coordinator would have to know the restored topic.
+  site.on(cluster, [](const Restoring& r) {
+    ASSERT_TRUE(client::Admin(r.cluster).create_topic(
+        r.task, {"unread", 1, 3, {{"taffrail.backup", "true"}}}, r.in()));
+    ASSERT_TRUE(admin::create_backup(r.task, r.cluster, false, r.in()));
+  });
+  const uint32_t leader = cluster.leader_of(kMetadataPartition).value();
+  const uint32_t late = (leader + 1) % 3;
+  bool is_held = false;
+  site.world.on_note = [&](const NoteKind& kind, sim::NodeId node, Task* applier) {
+    if (kind.name() == "controller.apply" && node == cluster.broker(late) &&
+        !restores_in(cluster.node(leader)->controller()->image()).empty() &&
+        !std::exchange(is_held, true))
+      site.world.hold(node, *applier, 100_s);
+  };
+  const Instant began = site.world.now();
+  site.on(cluster, [&](const Restoring& r) {
+    ASSERT_EQ(r.restore({.topics = "unread", .prefix = "a."}), "ok");
+    ASSERT_TRUE(client::Admin(r.cluster).delete_topic(r.task, "a.unread", r.in()));
+  });
+  ASSERT_LT(site.world.now(), began + 80_s);
+  ASSERT_FALSE(restores_in(cluster.node(late)->controller()->image()).at(0).has_topics);
+  site.world.run_fiber(cluster.broker(leader), [&](Task&, Runtime&) {
+    cluster.replica(leader, kMetadataPartition)
+        ->transfer_leadership(cluster.replica(late, kMetadataPartition)->raft().self());
+  });
+  site.world.run_for(2_s);
+  ASSERT_EQ(cluster.leader_of(kMetadataPartition), late);
+  site.world.run_for(150_s);
+  site.world.on_note = nullptr;
+  EXPECT_EQ(cluster.node(leader)->controller()->image().find_topic("a.unread"), nullptr);
+}
+
 TEST(Restore, StallsAtADamagedObjectUntilItIsMendedOrCancelled) {
   SiteToRestore site;
   site.destroy_first();

@@ -154,7 +154,7 @@ class Backups final : public Part {
 
   Result<> back_up(Task& task, const std::string& name, bool keeps) {
     Steward steward{shard_, reign_.term};
-    TRY(shard_.buckets().establish(task, steward.soon()));
+    TRY(shard_.buckets().establish(task, steward.term, steward.soon()));
     TRY(steward.open(task));
     auto listed = TRY(steward.list_ids(task, backups_folder(steward.archive.name)));
     TRY(steward.commit(task, {}));

@@ -73,7 +73,7 @@ class ShardBuckets final : public Buckets {
     return new_client(config());
   }
 
-  Result<ArchiveRecord> establish(Task& task, Instant deadline) override {
+  Result<ArchiveRecord> establish(Task& task, Term term, Instant deadline) override {
     const std::optional<ArchiveRecord> known = archive_of(image());
     if (known && known->is_marked) return *known;
     const std::shared_ptr<s3::Client> client = TRY(own_client());
@@ -82,12 +82,12 @@ class ShardBuckets final : public Buckets {
     archive.claimed_revision = image().rewound().revision_base;
     if (known && bucket_address(*known) == bucket_address(config())) archive.name = known->name;
     // Even without a change, this proves that no later leader has marked the archive.
-    TRY(commit(task, known, archive, deadline));
+    TRY(commit(task, term, known, archive, deadline));
     TRY(write_marker(task, *client, archive, deadline));
     TRY(check_marker(task, *client, archive, deadline));
     ArchiveRecord marked = archive;
     marked.is_marked = true;
-    TRY(commit(task, archive, marked, deadline));
+    TRY(commit(task, term, archive, marked, deadline));
     return marked;
   }
 
@@ -170,13 +170,14 @@ class ShardBuckets final : public Buckets {
     return archive && archive->name == marker_of_ ? marker_trouble_ : "";
   }
 
-  Result<> commit(Task& task, const std::optional<ArchiveRecord>& before,
+  Result<> commit(Task& task, Term term, const std::optional<ArchiveRecord>& before,
                   const ArchiveRecord& after, Instant deadline) {
     broker_.runtime().note(kNoteArchiveChange, [&](Note& note) {
       note.says("{} archive {} in {}", after.is_marked ? "has marked" : "pins", after.name,
                 after.url);
     });
     ArchiveCommand command;
+    command.term = term.value;
     command.changes.push_back({"archive", before ? encode_tier(*before) : "", encode_tier(after)});
     const ControllerReply reply = TRY(broker_.controller().submit(task, command, deadline));
     for (const ItemReply& item : reply.items)

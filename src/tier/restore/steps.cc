@@ -239,6 +239,8 @@ Result<> Steps::begin(Task& task) {
 }
 
 Result<> Steps::create_topics(Task& task, const BackupReader& backup) {
+  // A new leader may not have applied its predecessor's steps yet, and must not repeat them.
+  TRY(submit(task, ArchiveCommand{term_.value, {{key_, stored_, stored_}}}));
   // Rules come first, because they may protect a topic.
   if (record_.topics.empty() && !record_.has_access) {
     TRY(add_access(task, backup.manifest().access));

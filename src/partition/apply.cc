@@ -163,8 +163,10 @@ Result<> Applier::apply_through(Task& task, LogIndex end) {
     const std::optional<Offset> open_before = p_.producers.oldest_open();
     if (open_before && may_be_stand_in(entries.front())) TRY(apply_missed_markers(task));
     bool concerns_readers = false;
+    // A snapshot may have been installed during the read. The state is then being rebuilt, or has
+    // been replaced.
+    if (applied_.index < p_.log.prefix().index) return {};
     for (const Entry& entry : entries) {
-      // A snapshot may have been installed during the read.
       if (entry.meta.index != applied_.index + 1) break;
       CHECK(p_.group == nullptr || entry.meta.index <= p_.group->commit(),
             "I-R5 only what is committed is applied");

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/log.h"
 #include "storage/checkpointer.h"
 #include "storage/log/parts.h"
 #include "storage/notes.h"
@@ -81,8 +82,17 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
   segments_.set_compacted(std::move(compacted));
   // Nothing of the old log goes before the disk knows that it is over.
   TRY(store_.wal().wait_durable(task, state_beginning(/*reset=*/true)));
-  for (auto& segment : old) TRY(store_.checkpointer().remove(task, std::move(segment)));
-  if (!old.empty()) TRY(store_.runtime().disk().sync_directory(task, home_.directory()));
+  const auto remove_old = [&]() -> Result<> {
+    for (auto& segment : old) TRY(store_.checkpointer().remove(task, std::move(segment)));
+    return old.empty() ? Result<>()
+                       : store_.runtime().disk().sync_directory(task, home_.directory());
+  };
+  const Result<> removed = remove_old();
+  if (removed || task.cancelled()) return removed;
+  // The log has begun anew, which Raft must learn. The files hold only committed entries, and so
+  // end before the snapshot.
+  store_.runtime().log().warn("storage", "cannot remove the replaced files in {}: {}",
+                              home_.directory(), removed.error().text());
   return {};
 }
 

@@ -178,6 +178,10 @@ Result<std::unique_ptr<File>> TestDisk::open(Task& task, std::string_view path, 
 Result<> TestDisk::remove(Task& task, std::string_view path) {
   const auto found = names_.find(std::string(path));
   if (found == names_.end()) return fail(Errc::kNotFound, std::string(path));
+  if (fail_removals > 0) {
+    --fail_removals;
+    return fail(Errc::kIo, std::string(path));
+  }
   pending_names_.push_back(
       {NameChange::Kind::kRemove, parent(path), found->first, {}, found->second});
   if (keeps_open_names) gone_open_.emplace_back(parent(path), found->second);

@@ -42,6 +42,7 @@ class TestDisk final : public Disk {
   /// The next `n` syncs fail, and drop what they should have made durable while the cache goes on
   /// showing it.
   int fail_syncs = 0;
+  int fail_removals = 0;  ///< So many of the next removals of existing files fail.
   /// Bytes by which files may still grow; writes stop in the middle there. What is removed or cut
   /// gives nothing back.
   uint64_t free_bytes = UINT64_MAX;

@@ -186,6 +186,7 @@ void Controller::State::fetch_image(Task& task, const Configuration& voters) {
 
 void Controller::State::take_image(ClusterImage theirs, EntryId last) {
   image = std::move(theirs);
+  speculative.reset();  // It may hold changes that an unclean election has given up.
   changes.forget_up_to(last.index);
   if (image_missing && group != nullptr) group->stand_by(false);
   image_missing = false;

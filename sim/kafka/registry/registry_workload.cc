@@ -104,6 +104,8 @@ bool RegistryClients::adopt(Client& c) {
           {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", std::to_string(INT64_MAX)}}) ||
       !persist(c, limit, write) || !persist(c, limit, take_over))
     return false;
+  // The topic is found only while a broker runs.
+  if (!persist(c, limit, [this] { return moment().log_end > Offset(0); })) return false;
   adopted_end_ = moment().log_end;
   ++reached_["registries adopted"];
   return true;

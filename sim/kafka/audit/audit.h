@@ -47,6 +47,7 @@ class Audit final : public Activity, public LossListener {
   void see_hole(const PartitionKey& key, const Hole& hole) override;
   void see_cut(const PartitionKey& key, LogIndex from, LogIndex prefix) override;
   void see_dropped(const TopicId& topic) override;
+  void see_revived(const TopicId& topic) override { see_dropped(topic); }
 
   bool has_damage() const;
   /// Up to this moment. References to calls stay valid while more are added.

@@ -112,7 +112,7 @@ struct Ledger {
   std::vector<LedgerCommand> commands;
   std::vector<Hole> holes;
   std::vector<LedgerBatch> cut_off;  ///< The batches that only earlier branches have.
-  bool is_dropped = false;           ///< The metadata has lost its topic.
+  bool is_dropped = false;           ///< The metadata has lost its topic, or its deletion.
 
   /// Adds the entries of `log` beyond the last one here, as applied between the two moments.
   void extend(const AppliedLog& log, Instant after, Instant by);

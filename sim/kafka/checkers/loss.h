@@ -30,6 +30,8 @@ class LossListener {
   virtual void see_cut(const PartitionKey& key, LogIndex from, LogIndex prefix) = 0;
   /// The metadata has lost the topic's creation.
   virtual void see_dropped(const TopicId& topic) = 0;
+  /// The metadata has lost the topic's deletion. Each of its logs may be whole, or begin anew.
+  virtual void see_revived(const TopicId& /*topic*/) {}
 
  protected:
   ~LossListener() = default;

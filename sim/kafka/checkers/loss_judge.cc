@@ -193,7 +193,9 @@ void LossJudge::drop_topics(LogIndex from) {
   if (on_metadata_cut) on_metadata_cut(from - 1);
   topics_noted_ = std::min(topics_noted_, from - 1);
   for (auto& [id, topic] : topics_) {
-    topic.is_revived |= topic.is_deleted && topic.deleted >= from;
+    if (topic.is_deleted && topic.deleted >= from && !std::exchange(topic.is_revived, true) &&
+        listener != nullptr)
+      listener->see_revived(id);
     if (topic.created >= from && !std::exchange(topic.is_dropped, true) && listener != nullptr)
       listener->see_dropped(id);
   }

@@ -538,8 +538,6 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
                                                   entries.error().text()));
     }
     if (!leads() || group->term() != term) return fail(Errc::kNotLeader);
-    if (reached < log.prefix().index)
-      return fail(Errc::kUnavailable, "a snapshot has replaced the end of the metadata log");
     for (const Entry& entry : *entries) {
       reached = entry.meta.index;
       if (entry.meta.kind != EntryKind::kCommand) continue;

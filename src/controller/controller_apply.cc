@@ -482,6 +482,8 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   // No loss is announced while a member may still bring a copy.
   TRY(salvage.check_final(task, log.last()));
   if (driver.before_metadata_loss) TRY(driver.before_metadata_loss(task));
+  // An entry that was decided on the lost changes would survive the snapshot, and not fit it.
+  const Mutex::Lock no_decisions = TRY(preparing.lock(task));
   const EntryId last = log.last();
   TRY(salvage.check_final(task, last));
   if (group == nullptr || applied != kept) return fail(Errc::kBusy, "the damage is being repaired");

@@ -130,7 +130,7 @@ struct Controller::State final : GroupEvents {
 
   WaitQueue commit_moved;  ///< The applier waits here.
   WaitQueue changed;       ///< Applied, role or leader moved, or the end is near.
-  Mutex preparing;         ///< One reading of the log's tail at a time.
+  Mutex preparing;         ///< Held while the tail of the log is read or given up.
   Mutex snapshotting;      ///< The log keeps one snapshot, and writes one at a time.
 
   /// Fibers of others that are in here: they leave before stop() returns.

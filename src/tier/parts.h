@@ -47,8 +47,7 @@ class Buckets : public Part {
   virtual Result<std::shared_ptr<s3::Bucket>> own(Task& task, Instant since, Instant deadline) = 0;
   /// A client of this node's bucket that shares no connection with the others.
   virtual Result<std::shared_ptr<s3::Client>> another_client() = 0;
-  /// Pins the archive and writes its marker, unless that is done. For that term's leader of group
-  /// 0.
+  /// Pins the archive and writes its marker, unless that is done. For group 0's leader in `term`.
   virtual Result<ArchiveRecord> establish(Task& task, Term term, Instant deadline) = 0;
 };
 

@@ -1,5 +1,8 @@
 #include "sim/kafka/aimed/link_strikes.h"
 
+#include <algorithm>
+
+#include "base/check.h"
 #include "node/exchange/peer_options.h"
 #include "node/shard/shard.h"
 #include "partition/partition.h"
@@ -66,7 +69,8 @@ std::vector<size_t> places_to_garble(std::string_view bytes, bool anywhere, Stre
     if (place == std::string_view::npos) return {};
     return {place + kPadding.size() / 2};
   }
-  if (is_greeting && draws.hits(1, 2, "near the checksum")) place = sums + place % 8;
+  if (is_greeting && draws.hits(1, 2, "near the checksum"))
+    place = std::min(sums + place % 8, bytes.size() - 1);
   const size_t second = place + draws.draw(16, "length of the burst");
   if (second == place || second >= bytes.size()) return {place};
   return {place, second};
@@ -235,6 +239,7 @@ void garble(Stage& stage, const Fault& fault) {
         places_to_garble(as_text(bytes.view()), fault.amount != 0, draws);
     if (places.empty()) return;
     bytes = Slice(bytes.view());  // The sender's log shares the original.
+    CHECK(places.back() < bytes.size(), "a bit is flipped within its segment");
     for (const size_t place : places)
       bytes.mutable_view()[place] ^= static_cast<uint8_t>(1U << draws.draw(8, "which bit"));
     note_link(stage.world, NodeId(to), NodeId(from), "gets a flipped bit in a message from");

@@ -37,11 +37,6 @@ auto must_upgrade(const ReplicaId& other) {
   return fail(Errc::kBusy, fmt::format("broker {} must be upgraded first", other.node.value));
 }
 
-// The last entry that a leader with a damaged snapshot or compacted file cannot send.
-LogIndex end_of_damage(const Log& log) {
-  return log.holes().empty() ? log.prefix().index : log.holes().back().second - 1;
-}
-
 // A committed entry follows none of a higher term.
 bool is_overruled(EntryId entry, EntryId committed) {
   return entry.index <= committed.index && entry.term > committed.term;
@@ -232,7 +227,7 @@ Result<> Salvage::hand_over_if_possible(const ReplicaId& other) {
     return has_it(other) && quorum_of(members, has_it);
   };
   if (!members.is_voter(other) || !have_stored(g_.log.prefix().index)) return {};
-  if (!have_stored(end_of_damage(g_.log))) {
+  if (!g_.log.holes().empty() && !have_stored(g_.log.holes().back().second - 1)) {
     holes_delay_hand_over_ = true;
     return {};
   }

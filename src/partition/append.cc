@@ -400,10 +400,9 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
     first_batches_.note(*sent, p_.runtime.now());
   const bool transacts =
       transaction != nullptr && sent && sent->is_transactional() && sent->has_producer();
-  if (transacts) p_.transactions.note_arrival(*sent);
+  const bool must_wait = transacts && p_.transactions.must_wait_on_arrival(*sent);
   // A topic that checks offsets joins no transaction, so that it gets no marker.
-  if (transacts && !p_.config.check_offsets && !refuse_all() && !p_.mirroring.refuse_batch(*sent) &&
-      p_.transactions.must_wait(*sent)) {
+  if (must_wait && !p_.config.check_offsets && !refuse_all() && !p_.mirroring.refuse_batch(*sent)) {
     incoming.make_pending();
     if (auto refused = p_.transactions.enqueue(
             {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/leading_term.h"
 #include "base/internal_topics.h"
 #include "controller/configs/features.h"
 

@@ -42,8 +42,6 @@ struct Progress {
   const ConfigMap& stranded_in(const ClusterImage& image, const std::string& name) const;
 };
 
-/// The term in which this node leads group 0, if it does.
-std::optional<Term> leading_term(BrokerContext& broker);
 Duration round_interval(const ClusterImage& image);
 /// The names of those of `topics` that the source still has.
 Names names_at_source(const Listing& listing, const std::vector<MirrorTopic>& topics);

@@ -2,19 +2,12 @@
 
 #include <fmt/core.h>
 
-#include "consensus/driver/driver.h"
+#include "api/leading_term.h"
 #include "controller/configs/setting_keys.h"
 #include "mirror/rounds/round.h"
 
 namespace taffrail::mirror {
 namespace rounds {
-
-std::optional<Term> leading_term(BrokerContext& broker) {
-  RaftDriver* driver = broker.driver();
-  const RaftGroup* metadata = driver == nullptr ? nullptr : driver->find(kMetadataPartition);
-  if (metadata == nullptr || metadata->role() != Role::kLeader) return std::nullopt;
-  return metadata->term();
-}
 
 Duration round_interval(const ClusterImage& image) {
   const auto set = image.cluster_configs().find(kMirrorIntervalConfig);
@@ -90,12 +83,12 @@ class RoundKeeper final : public Rounds {
   /// Null unless this node leads group 0.
   std::shared_ptr<Progress> progress_of(const std::string& name) {
     const auto found = mirrors_.find(name);
-    const std::optional<Term> term = leading_term(broker_);
+    const Term term = leading_term(broker_);
     if (found == mirrors_.end()) return nullptr;
-    if (!term) return found->second = nullptr;
-    if (found->second == nullptr || found->second->term != *term) {
+    if (term == Term{}) return found->second = nullptr;
+    if (found->second == nullptr || found->second->term != term) {
       found->second = std::make_shared<Progress>();
-      found->second->term = *term;
+      found->second->term = term;
     }
     return found->second;
   }

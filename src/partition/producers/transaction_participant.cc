@@ -27,15 +27,11 @@ void TransactionParticipant::JoiningItem::refuse(const Fault& fault) const {
 }
 
 // A permission that no batch has used may be that of the epoch's earlier owner.
-void TransactionParticipant::note_arrival(const BatchView& batch) {
+bool TransactionParticipant::must_wait_on_arrival(const BatchView& batch) {
   const ProducerVerdict::Kind kind = p_.producers.check(batch).kind;
   if (kind == ProducerVerdict::Kind::kDuplicate) doubted_.insert(batch.producer_id());
-}
-
-bool TransactionParticipant::must_wait(const BatchView& batch) const {
   return joining_.contains(batch.producer_id()) ||
-         has_to_ask(batch, p_.producers.check(batch).kind,
-                    is_under_way(batch.producer_id(), batch.producer_epoch()));
+         has_to_ask(batch, kind, is_under_way(batch.producer_id(), batch.producer_epoch()));
 }
 
 std::optional<Fault> TransactionParticipant::enqueue(TransactionRef transaction,

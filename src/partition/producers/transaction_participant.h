@@ -35,10 +35,9 @@ class TransactionParticipant {
   void set_coordinators(TransactionCoordinators* coordinators) { coordinators_ = coordinators; }
   bool has_coordinators() const { return coordinators_ != nullptr; }
 
-  /// Call it for each batch of a transaction, even if the batch is then refused.
-  void note_arrival(const BatchView& batch);
-  /// Whether the batch must wait for its coordinator, or for earlier batches that do.
-  bool must_wait(const BatchView& batch) const;
+  /// Whether the batch must wait for its coordinator, or for earlier batches that do. It notes
+  /// duplicates, so call it for each batch of a transaction, even if the batch is then refused.
+  bool must_wait_on_arrival(const BatchView& batch);
   /// Queues such a batch, and appends it once the partition has joined. Faults: kOverloaded.
   std::optional<Fault> enqueue(TransactionRef transaction, IncomingBatch batch);
   /// The reason why a transactional batch may not be appended now, if there is one.

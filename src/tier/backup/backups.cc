@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "api/leading_term.h"
 #include "base/text/numbers.h"
 #include "controller/image/rewinds.h"
 #include "runtime/entropy.h"

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/leading_term.h"
 #include "base/printable.h"
 #include "controller/configs/setting_keys.h"
 
@@ -20,11 +21,6 @@ Duration configured_time(const ClusterImage& image, std::string_view name) {
 }
 
 }  // namespace
-
-Term leading_term(BrokerContext& broker) {
-  const RaftGroup* group = broker.driver() ? broker.driver()->find(kMetadataPartition) : nullptr;
-  return group != nullptr && group->role() == Role::kLeader ? group->term() : Term{};
-}
 
 std::string edition_of(const ClusterImage& image) {
   const std::optional<ArchiveRecord> archive = archive_of(image);

@@ -72,8 +72,6 @@ struct Steward {
   std::string place_of(const PartitionKey& key) const;
 };
 
-/// Zero unless this node leads group 0.
-Term leading_term(BrokerContext& broker);
 /// The metadata's item that a claim sets to a random text when it writes a lost marker.
 inline constexpr std::string_view kEditionItem = "edition";
 /// The name of the marked archive, with that text. A check of objects holds for one edition.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/leading_term.h"
 #include "partition/cleanup/clearance.h"
 #include "runtime/at_once.h"
 #include "runtime/entropy.h"
@@ -151,10 +152,9 @@ Result<> RelayStore::sweep(Task& task) {
 void RelayStore::run_sweeps(Task& task) {
   BrokerContext& broker = shard_.broker();
   while (runtime_.sleep_for(task, limits_.sweep_interval)) {
-    const bool is_due =
-        broker.tiers().is_in_use()
-            ? runtime_.shard() == ShardId(0) && backup::leading_term(broker) != Term{}
-            : used_at_ && runtime_.now() - *used_at_ < limits_.sweep_interval * 3;
+    const bool is_due = broker.tiers().is_in_use()
+                            ? runtime_.shard() == ShardId(0) && leading_term(broker) != Term{}
+                            : used_at_ && runtime_.now() - *used_at_ < limits_.sweep_interval * 3;
     if (is_due) (void)sweep(task);
   }
 }

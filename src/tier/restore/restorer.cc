@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/leading_term.h"
 #include "mirror/rounds/round.h"
 #include "runtime/at_once.h"
 #include "tier/cold/damage.h"
@@ -113,8 +114,8 @@ class Restorer final : public Part {
     const RestoreRecord& given = request.restore;
     if (bad_topic_name(given.archive) || bad_topic_name(given.backup))
       return fail(Errc::kInvalid, "the id of the backup is invalid");
-    const std::optional<Term> term = mirror::rounds::leading_term(broker_);
-    if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
+    const Term term = leading_term(broker_);
+    if (term == Term{}) return fail(Errc::kNotLeader, "the metadata has another leader");
     RestoreRecord what{"verification", given.source, given.archive, given.backup, given.topics};
     TRY(shard_.buckets().open(task, what.source));  // An unknown source is no damage.
     auto opened = open_anew(task, what);
@@ -122,7 +123,7 @@ class Restorer final : public Part {
       return TierReply{.restores = {what},
                        .findings = {{"backup damaged", "", opened.error().message, true}}};
     const auto backup = TRY(std::move(opened));
-    if (request.partitions.empty()) return Steps(shard_, *term, what).rehearse(task, *backup);
+    if (request.partitions.empty()) return Steps(shard_, term, what).rehearse(task, *backup);
     return verify_partitions(task, broker_, *backup, request.partitions, deadline);
   }
 
@@ -141,11 +142,11 @@ class Restorer final : public Part {
                   fmt::format("at most {} restores may begin in an hour", kRestoresMax));
     RestoreRecord what{given.id,     given.source, given.archive,
                        given.backup, given.topics, given.prefix};
-    const std::optional<Term> term = mirror::rounds::leading_term(broker_);
-    if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
+    const Term term = leading_term(broker_);
+    if (term == Term{}) return fail(Errc::kNotLeader, "the metadata has another leader");
     std::ranges::copy(gaps_in(given), std::back_inserter(what.purged));
     const auto backup = TRY(open_anew(task, what));
-    Steps steps(shard_, *term, what);
+    Steps steps(shard_, term, what);
     TierReply reply = TRY(steps.preview(task, *backup));
     if (!is_dry_run) TRY(steps.begin(task));
     return reply;
@@ -194,9 +195,9 @@ class Restorer final : public Part {
   }
 
   Result<> lead(Task& task, const RestoreRecord& record, Work& work) {
-    const std::optional<Term> term = mirror::rounds::leading_term(broker_);
-    if (!term) return {};
-    Steps steps(shard_, *term, record);
+    const Term term = leading_term(broker_);
+    if (term == Term{}) return {};
+    Steps steps(shard_, term, record);
     if (!TRY(steps.review(task))) return {};
     const auto backup = TRY(backup_of(task, record, work));
     steps.saved_groups = work.groups;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "api/leading_term.h"
 #include "tier/backup/steward.h"
 #include "tier/restore/steps.h"
 
@@ -55,7 +56,7 @@ class SelfCheck final : public Part {
   const ClusterImage& image() const { return broker_.controller().image(); }
   std::string archive() const { return archive_name(image()); }
   bool is_current() const {
-    return state_.term == backup::leading_term(broker_) && state_.archive == archive();
+    return state_.term == leading_term(broker_) && state_.archive == archive();
   }
   bool takes_turn(std::optional<Instant>& last, Duration period) const {
     const Instant now = broker_.runtime().now();
@@ -66,7 +67,7 @@ class SelfCheck final : public Part {
 
   void run(Task& task) {
     while (broker_.runtime().sleep_for(task, std::min(backup::backup_interval(image()), 5_s))) {
-      if (!is_current()) state_ = {backup::leading_term(broker_), archive()};
+      if (!is_current()) state_ = {leading_term(broker_), archive()};
       if (state_.term == Term{} || !takes_turn(state_.checked, backup::backup_interval(image())))
         continue;
       // Other findings tell of a bucket that does not answer.

@@ -99,13 +99,27 @@ void Mirroring::accept_known_differences(Site site, admin::PromotionOptions& opt
     }
 }
 
+// A forced promotion brings back what was deleted since the last round. If the topic was restored,
+// its pause keeps those records, which the other site lacks. The operator gives them up.
+void Mirroring::end_pause_named_in(const Error& refusal, Site source) {
+  for (const auto& [id, topic] : history_.topics)
+    if (topic.site == source && topic.exists && desk_.has_forced &&
+        refusal.message.contains(fmt::format("keeps records of {} at", topic.name))) {
+      (void)alter(source, topic.name, {{std::string(kRetentionPausedConfig), std::nullopt}});
+      return;
+    }
+}
+
 Result<> Mirroring::promote(Site site, admin::PromotionOptions options, Duration first) {
   judge_.seals[options.which.mirror] = options.source != nullptr;
   return insist("promote", [&] {
     judge_.accepted[options.which.mirror] = options.accepted;
     const Instant deadline = c_.in(first > Duration{} ? std::exchange(first, {}) : timeout());
     auto done = admin::promote_mirror(c_.task, c_.at(site), options, deadline);
-    if (!done && done.error().code == Errc::kRefused) accept_known_differences(site, options);
+    if (!done && done.error().code == Errc::kRefused) {
+      end_pause_named_in(done.error(), other(site));
+      accept_known_differences(site, options);
+    }
     if (!done) (void)mend(site, options.which.mirror, /*ends_stops=*/true);
     return done;
   });

@@ -596,8 +596,9 @@ class Promoter {
       if (needs_own_pause(original, copies[original.mirror.sealed_for]))
         return fail(Errc::kRefused,
                     fmt::format("the topics are promoted, but not reversed: {} keeps records of {} "
-                                "at the old source that this cluster does not keep; run `taffrail "
-                                "mirror add {} --rejoin` there",
+                                "at the old source that this cluster does not keep; if you do not "
+                                "need them, remove that config there and repeat the command, and "
+                                "otherwise run `taffrail mirror add {} --rejoin` there",
                                 kRetentionPausedConfig, original.name, options_.reverse));
     return {};
   }

@@ -70,7 +70,7 @@ class Mirroring : public Procedure {
 
   // promotions.cc
   MirrorSpec spec() const;
-  void end_pause_named_in(const Error& refusal, Site source);
+  Result<> give_up_revived_records(Site source);
   void accept_known_differences(Site site, admin::PromotionOptions& options);
   /// The programs begin to use `site`.
   Result<> move_to(Site site, Link link);

@@ -1,6 +1,7 @@
 // The procedures that change the primary, and bring the old one back.
 #include <algorithm>
 
+#include "admin/mirror/site.h"
 #include "sim/kafka/mirror/mirroring.h"
 #include "sim/kafka/wait.h"
 
@@ -101,13 +102,23 @@ void Mirroring::accept_known_differences(Site site, admin::PromotionOptions& opt
 
 // A forced promotion brings back what was deleted since the last round. If the topic was restored,
 // its pause keeps those records, which the other site lacks. The operator gives them up.
-void Mirroring::end_pause_named_in(const Error& refusal, Site source) {
-  for (const auto& [id, topic] : history_.topics)
-    if (topic.site == source && topic.exists && desk_.has_forced &&
-        refusal.message.contains(fmt::format("keeps records of {} at", topic.name))) {
-      (void)alter(source, topic.name, {{std::string(kRetentionPausedConfig), std::nullopt}});
-      return;
-    }
+Result<> Mirroring::give_up_revived_records(Site source) {
+  const auto describe = [&](Site site) -> Result<std::map<TopicId, admin::MirroredTopic>> {
+    const MirrorReply seen = TRY(admin::describe_mirrors(c_.task, c_.at(site), "", c_.in(3_s)));
+    return admin::topics_by_id(admin::mirrored_topics(seen));
+  };
+  auto copies = TRY(describe(other(source)));
+  const auto originals = TRY(describe(source));
+  for (const auto& [id, original] : originals) {
+    const admin::MirroredTopic& copy = copies[original.mirror.sealed_for];
+    if (!original.is_sealed() || copy.follows() ||
+        !is_config_true(original.configs, kRetentionPausedConfig))
+      continue;
+    for (size_t p = 0; p < std::min(original.reports.size(), copy.reports.size()); ++p)
+      if (original.reports[p].start < copy.reports[p].start)
+        TRY(alter(source, original.name, {{std::string(kRetentionPausedConfig), std::nullopt}}));
+  }
+  return {};
 }
 
 Result<> Mirroring::promote(Site site, admin::PromotionOptions options, Duration first) {
@@ -117,7 +128,7 @@ Result<> Mirroring::promote(Site site, admin::PromotionOptions options, Duration
     const Instant deadline = c_.in(first > Duration{} ? std::exchange(first, {}) : timeout());
     auto done = admin::promote_mirror(c_.task, c_.at(site), options, deadline);
     if (!done && done.error().code == Errc::kRefused) {
-      end_pause_named_in(done.error(), other(site));
+      if (desk_.has_forced && !options.reverse.empty()) (void)give_up_revived_records(other(site));
       accept_known_differences(site, options);
     }
     if (!done) (void)mend(site, options.which.mirror, /*ends_stops=*/true);
